@@ -62,7 +62,7 @@ struct Socket::Sending {
 Socket::Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user)
     : stream_(std::move(stream)),
       session_(std::move(session)),
-      user_(user),
+      user_(&user),
       self_(std::make_shared<Socket*>(this)) {
   stream_->data = this;
 }
@@ -71,7 +71,7 @@ Socket::~Socket() {
   Reclaim();
   *self_ = nullptr;
   if (batch_ != nullptr) batch_->Forget(*this);
-  if (!session_ || !ready_ || encrypted_bytes_ != 0) return;
+  if (!session_ || !ready_ || encrypted_bytes_ != 0 || draining_) return;
   session_->SendCloseNotify();
   (void)TryWriteRaw(session_->TakeOutput());
 }
@@ -139,11 +139,12 @@ void Socket::OnResult(ssize_t result, const char* bytes) {
   }
   if (result == -EAGAIN || result == -EINTR || !reading_) return;
   StopReading();
-  user_.OnEnded(result == 0 ? End::kEndOfInput : End::kBroken);
+  user_->OnEnded(result == 0 ? End::kEndOfInput : End::kBroken);
 }
 
 void Socket::Deliver(std::string_view bytes) {
-  if (!session_) return user_.OnReceived(bytes);
+  if (draining_) return;
+  if (!session_) return user_->OnReceived(bytes);
   Reclaim();
   session_->Feed(bytes);
   setups_ != nullptr ? QueueHandshake() : Decrypt();
@@ -161,14 +162,14 @@ void Socket::QueueHandshake() {
 
 void Socket::ContinueHandshake() {
   if (!std::exchange(paused_, false)) return;
-  if (reading_ && !Read({buffer_.base, buffer_.len}, batch_)) return user_.OnEnded(End::kBroken);
+  if (reading_ && !Read({buffer_.base, buffer_.len}, batch_)) return user_->OnEnded(End::kBroken);
   Decrypt();
 }
 
 void Socket::Decrypt() {
   const auto self = self_;  // A callback may destroy this socket.
   std::array<char, kRecordBytes> plain;
-  while (true) {
+  while (!draining_) {
     Reclaim();
     size_t size = 0;
     const TlsSession::Outcome outcome = session_->Decrypt(plain.data(), plain.size(), size);
@@ -178,20 +179,20 @@ void Socket::Decrypt() {
     }
     switch (outcome) {
       case TlsSession::Outcome::kBytes:
-        user_.OnReceived({plain.data(), size});
+        user_->OnReceived({plain.data(), size});
         if (*self == nullptr) return;
         break;
       case TlsSession::Outcome::kNeedMore:
-        if (!SendOutput()) user_.OnEnded(End::kBroken);
+        if (!SendOutput()) user_->OnEnded(End::kBroken);
         return;
       case TlsSession::Outcome::kClosed:
         StopReading();
-        return user_.OnEnded(End::kEndOfInput);
+        return user_->OnEnded(End::kEndOfInput);
       case TlsSession::Outcome::kFailed:
         (void)SendOutput();  // Sends the TLS alert.
-        user_.OnTlsFailed(session_->error());
+        user_->OnTlsFailed(session_->error());
         StopReading();
-        return user_.OnEnded(End::kBroken);
+        return user_->OnEnded(End::kBroken);
     }
   }
 }
@@ -379,7 +380,7 @@ bool Socket::Send(std::string bytes, size_t begin, OnWritten done) {
       uv_write(&sending->request, stream_.get(), &buffer, 1, [](uv_write_t* request, int status) {
         const std::unique_ptr<Sending> own(static_cast<Sending*>(request->data));
         Socket* socket = *own->self;
-        if (socket == nullptr) return;
+        if (socket == nullptr || socket->draining_) return;
         if (!socket->session_) return own->done(status == 0);
         socket->encrypted_bytes_ -= own->size;
         if (status == 0) return socket->EncryptWaiting();
@@ -433,6 +434,16 @@ bool Socket::Shutdown() {
   if (result != 0) return false;
   request.release();
   return true;
+}
+
+bool Socket::Drain(User& user, std::span<char> buffer) {
+  if (session_ && !ready_) return false;
+  draining_ = true;
+  user_ = &user;
+  StopReading();
+  // If reading fails, the input has ended already. The output may still arrive.
+  (void)Read(buffer, batch_);
+  return Shutdown();
 }
 
 }  // namespace server

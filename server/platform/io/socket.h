@@ -83,6 +83,8 @@ class Socket {
   std::shared_ptr<LentWrite> Lend(std::string_view bytes);
   // Whether it has accepted bytes that the kernel has not. Destroying the socket would drop them.
   bool HasQueuedOutput();
+  // Whether it has accepted bytes that the other side has not acknowledged.
+  bool HasUnsentOutput() { return HasQueuedOutput() || unsent_bytes() != 0; }
   std::optional<size_t> TryWrite(base::Rope& bytes);
   // The same for several parts, in one system call. Takes nothing with TLS or after an error.
   size_t TryWriteParts(std::span<const std::string_view> parts);
@@ -100,6 +102,9 @@ class Socket {
   void LimitUnread(size_t bytes) const;
   // Closes the sending direction after the pending writes.
   bool Shutdown();
+  // Shuts down, and discards all further input. Only `user` is called from now on, and only with
+  // OnEnded. Returns false if there is nothing to wait for.
+  bool Drain(User& user, std::span<char> buffer);
 
   int file_descriptor() const { return descriptor_; }
   bool encrypted() const { return session_ != nullptr; }
@@ -132,7 +137,7 @@ class Socket {
   Stream stream_;
   const int descriptor_ = FileDescriptorOf(stream_);
   std::unique_ptr<TlsSession> session_;
-  User& user_;
+  User* user_;
   uv_buf_t buffer_{};
   SocketBatch* batch_ = nullptr;
   std::shared_ptr<LentWrite>
@@ -154,6 +159,7 @@ class Socket {
   bool paused_ =
       false;  // A step of the handshake is queued, and further input stays in the kernel.
   bool ready_ = false;
+  bool draining_ = false;
 };
 
 }  // namespace server

@@ -116,7 +116,7 @@ void SocketBatch::FinishSending() {
     const size_t taken = encrypted.empty() ? size : plain.size();
     // Encrypted bytes cannot be taken back. Reading detects a broken connection.
     if (size < encrypted.size()) (void)socket->Send(std::move(encrypted), size, /*done=*/nullptr);
-    if (taken > 0) socket->user_.OnBatchSent(taken);
+    if (taken > 0) socket->user_->OnBatchSent(taken);
   }
   sending_.clear();
 }

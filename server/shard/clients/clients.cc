@@ -69,12 +69,13 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
     ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};
     return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
-                                        std::move(stream), std::move(tls), throttled_);
+                                        std::move(stream), std::move(tls), throttled_, draining_);
   });
   loop_.stats().connections.Add();
   if (socket_share_bytes_ != 0) connection.LimitBuffers(socket_share_bytes_);
   connection.Start();
   LimitSockets();
+  LimitDraining();
   // A connection cannot wait, so it may pass the limit while room is being made.
   const auto ask = [this](base::MemoryUse use) {
     return base::Reservation(loop_.state().memory, use).GrowOrWait(kSmallClientBytes);
@@ -97,6 +98,13 @@ void Clients::LimitSockets() {
   if (bytes == socket_share_bytes_ || bytes == 2 * socket_share_bytes_) return;
   socket_share_bytes_ = bytes;
   connections_.ForEach([bytes](Connection& connection) { connection.LimitBuffers(bytes); });
+}
+
+// The process has descriptors for maxclients sockets. Closed clients use only the spare ones.
+void Clients::LimitDraining() {
+  const ClientRegistry& all = loop_.shared().clients;
+  const auto spare = static_cast<size_t>(std::max<int64_t>(all.count_max() - all.count(), 0));
+  draining_.Limit(spare / loop_.state().shards);
 }
 
 size_t Clients::write_bytes() const {
@@ -175,6 +183,7 @@ void Clients::Flush() {
 }
 
 void Clients::OnSecond() {
+  draining_.Sweep();
   LimitSockets();
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
 }
@@ -304,12 +313,15 @@ bool Clients::Dismiss(int64_t silent_ms, bool busy_too) {
 }
 
 bool Clients::EndSessions() {
-  bool answered = true;
-  ForEach([&](ClientSession& session) {
+  draining_.Sweep();
+  bool answered = draining_.empty();
+  connections_.ForEach([&](Connection& connection) {
+    ClientSession& session = connection.session();
     if (session.is_replica()) return;  // It has yet to get the last writes.
     session.CloseAfterReply();
     if (session.key_wait) session.key_wait->Stop(KeyWait::End::kTimeout);  // WAIT may never end.
-    answered = answered && !session.status().withdrawing() && !session.owes_replies();
+    answered = answered && !session.status().withdrawing() && !session.owes_replies() &&
+               !connection.HasUnsentOutput();
   });
   return answered;
 }

@@ -81,6 +81,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void ResumePaused();
   void RunSlices();
   void LimitSockets();
+  void LimitDraining();
   bool StaysOverLimit();
 
   // SessionOwner
@@ -105,6 +106,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   const Events events_;
   const std::unique_ptr<SocketBatch> batch_;    // Null without io_uring.
   const std::unique_ptr<SendHelpers> helpers_;  // Null with one thread, and on the other shards.
+  DrainingSockets draining_{loop_.events()};
   SlotTable<Connection> connections_;
   uint64_t newest_ = 0;
   MessageBacklog backlog_{loop_, connections_};

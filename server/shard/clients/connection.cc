@@ -7,11 +7,13 @@ namespace server {
 
 Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
                        ClientSession::Identity identity, Stream stream,
-                       std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled)
+                       std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled,
+                       DrainingSockets& draining)
     : loop_(loop),
       batch_(batch),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
       all_throttled_(throttled),
+      draining_(draining),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
 
@@ -39,14 +41,8 @@ void Connection::EndThrottle() {
 }
 
 void Connection::OnEnded(Socket::End end) {
-  constexpr int64_t kDrainMsMax = 60'000;
-  if (!is_draining_) received_ms_ = loop_.state().time.wall_ms;
+  received_ms_ = loop_.state().time.wall_ms;
   reading_ = false;
-  // The session counts those replies as sent, so it would close the socket at once.
-  is_draining_ = end == Socket::End::kEndOfInput && !session_.owes_replies() &&
-                 socket_->HasQueuedOutput() &&
-                 loop_.state().time.wall_ms - received_ms_ < kDrainMsMax;
-  if (is_draining_) return;
   if (end != Socket::End::kEndOfInput) session_.OnOutputFailed();
   session_.OnInputEnded();
 }
@@ -90,7 +86,7 @@ bool Connection::Send() {
   const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
   if (sent && *sent > 0) session_.OnSent(*sent);
   if (output.close || !sent) {
-    output.close ? socket_.reset() : session_.OnOutputFailed();
+    output.close ? CloseSocket() : session_.OnOutputFailed();
     return false;
   }
   if (*sent == output.bytes.size()) return output.continues;
@@ -98,6 +94,13 @@ bool Connection::Send() {
   session_.OnSocketFull();
   AwaitSocket();
   return false;
+}
+
+// A client that is closed in the middle of its output has lost replies anyway. It does not read,
+// and may be closed for its memory.
+void Connection::CloseSocket() {
+  std::unique_ptr<Socket> socket = std::move(socket_);
+  if (!session_.sending()) draining_.Close(std::move(socket));
 }
 
 // The socket gets a copy of a few bytes only, because other clients may share the rest.
@@ -147,7 +150,7 @@ size_t Connection::SendNow(std::span<const std::string_view> parts) {
 }
 
 void Connection::UpdateReading() {
-  if (!socket_ || (session_.wants_input() && !throttled_ && !is_draining_) == reading_) return;
+  if (!socket_ || (session_.wants_input() && !throttled_) == reading_) return;
   if (reading_) {
     socket_->StopReading();
     reading_ = false;
@@ -165,7 +168,6 @@ void Connection::ServeNow(std::span<char> buffer) {
 }
 
 void Connection::OnSecond() {
-  if (is_draining_ && socket_) OnEnded(Socket::End::kEndOfInput);
   session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
   UpdateReading();
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "server/client/client_session.h"
+#include "server/platform/io/draining_sockets.h"
 #include "server/platform/io/send_helpers.h"
 #include "server/platform/io/socket.h"
 #include "server/platform/io/socket_batch.h"
@@ -23,7 +24,7 @@ class Connection final : public Socket::User {
   // reading for lack of memory adds its number to `throttled`.
   Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
              ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls,
-             std::deque<uint64_t>& throttled);
+             std::deque<uint64_t>& throttled, DrainingSockets& draining);
 
   ClientSession& session() { return session_; }
 
@@ -49,12 +50,14 @@ class Connection final : public Socket::User {
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
+  bool HasUnsentOutput() { return socket_ && socket_->HasUnsentOutput(); }
 
  private:
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End end) override;
   void OnBatchSent(size_t size) override { session_.OnSent(size); }
   bool Send();
+  void CloseSocket();
   void AwaitSocket();
   void SendRest();
   void UpdateReading();
@@ -63,10 +66,10 @@ class Connection final : public Socket::User {
   SocketBatch* const batch_;
   std::unique_ptr<Socket> socket_;  // Null once closed.
   std::deque<uint64_t>& all_throttled_;
+  DrainingSockets& draining_;
   int64_t received_ms_;
   size_t share_bytes_ = 0;
   bool throttled_ = false;
-  bool is_draining_ = false;  // The input has ended, and the socket still has replies.
   bool reading_ = false;
   bool flush_scheduled_ = false;
   ClientSession session_;
