@@ -49,6 +49,8 @@ if(NOT LOOM_FAILPOINTS)
 endif()
 loom_test(integration.client_filters 120 ${python} tests/system/integration/test_client_filters.py ${server})
 loom_test(integration.http_clients 300 ${python} tests/system/integration/test_http_clients.py ${server})
+loom_test(integration.closing 300 ${python} tests/system/integration/test_closing.py ${server})
+loom_test(integration.log 60 ${python} tests/system/integration/test_log.py ${server})
 loom_test(integration.ports 60 ${python} tests/system/integration/test_ports.py)
 loom_test(integration.check_config 120 ${python} tests/system/integration/check_config.py ${server})
 loom_test(integration.redis_py 300 tests/drivers/clients --preset ${preset})
@@ -70,7 +72,7 @@ endif()
 
 foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
         overload replica_reads resizing search search_commands search_examples search_options sentinel settings spanning
-        spanning_scripts statistics streams survivors together views aggregations session_steps)
+        spanning_scripts statistics streams survivors together views aggregations session_steps slot_maps)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
 # The cases that need no particular shape, in one that no other test has.

@@ -1,4 +1,5 @@
-// The server's log messages. Any thread may write them.
+// The server's log messages. Any thread may write them. Each is one line: control characters
+// are escaped, so a message may quote any text.
 //
 // Formats are checked at compile time, and one non-template function does the rest. Calling spdlog
 // directly adds over three seconds to each compilation.
