@@ -123,6 +123,9 @@ Response Got(const KeyRequest& request, std::vector<Reply> elements) {
   response.headers.push_back({"ETag", Quoted(elements[1].text)});
   AddTtl(elements[3].integer, response);
   if (elements.size() > 6) AddSurrogateKey(elements[6].elements, response);
+  // A stored page gets an origin of its own, because the console's would let it run commands.
+  response.headers.push_back(
+      {"Content-Security-Policy", "sandbox allow-scripts allow-forms allow-popups"});
   if (outcome == -2) {
     response.status = 304;
     return response;

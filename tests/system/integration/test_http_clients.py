@@ -39,6 +39,18 @@ class HttpClients(case.Case):
             found.append(self.status(client))
         return found
 
+    def test_a_stored_page_does_not_get_the_origin_of_the_console(self) -> None:
+        client = self.open(self.start())
+        client.request("PUT", KEY, "<script></script>", {"Content-Type": "text/html"})
+        self.assertEqual(self.status(client), 204)
+        for method, headers in ("GET", {}), ("HEAD", {}), ("GET", {"If-None-Match": "*"}):
+            client.request(method, KEY, headers=headers)
+            with client.getresponse() as response:
+                response.read()
+                policy = response.headers.get("Content-Security-Policy", "").split()
+            self.assertIn("sandbox", policy)
+            self.assertNotIn("allow-same-origin", policy)
+
     def test_keys_and_the_console_follow_bind_unless_http_bind_is_set(self) -> None:
         node = self.start("--bind", "127.0.0.1")
         self.assertEqual(self.statuses(self.open(node)), [200] * 4)
