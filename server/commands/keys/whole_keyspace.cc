@@ -71,17 +71,12 @@ void RandomKey(Call& call) {
     if (item == nullptr) break;
     if (!call.IsExpired(*item)) return call.reply.Bulk(item->key());
   }
-  // Nearly all keys are hidden or expired. After so many expired ones, it returns one of them, as a
-  // replica of Redis does.
-  constexpr size_t kExpiredKeysMax = 10'000;
-  size_t expired_keys = 0;
+  // Nearly all keys are hidden or expired. Only a scan can tell whether any other is left.
   const storage::ItemHead* any = nullptr;
   for (uint64_t cursor = 0; any == nullptr && call.db().Visible().keys > 0;) {
     cursor = call.db().Scan(cursor, kTries, [&](const storage::ItemHead& item) {
       if (any != nullptr || item.hidden() || call.keyspace().IsForeign(item.key())) return;
-      const bool has_expired = call.IsExpired(item);
-      expired_keys += has_expired ? 1 : 0;
-      if (!has_expired || expired_keys == kExpiredKeysMax) any = &item;
+      if (!call.IsExpired(item)) any = &item;
     });
     if (cursor == 0) break;
   }

@@ -173,7 +173,7 @@ TEST_CASE("commands: what changes nothing is not logged") {
 
 TEST_CASE("commands: RANDOMKEY passes over keys that have expired") {
   Replica leader(1);
-  for (int i = 0; i < 2000; ++i) leader.Lead({"set", std::to_string(i), "v", "px", "10"});
+  for (int i = 0; i < 30'000; ++i) leader.Lead({"set", std::to_string(i), "v", "px", "10"});
   leader.now_ms += 20;
   CHECK(leader.Lead({"randomkey"}) == "$-1\r\n");
   leader.Lead({"set", "k", "v"});
