@@ -96,7 +96,7 @@ bool NeedsNewerNodes(std::string_view definition) {
 // Such an index has older keys here, which its user does not expect to be deleted with it.
 bool SkipsInitialScan(std::string_view definition) {
   const queries::Result<SchemaPtr> schema = SchemaOf(definition);
-  return schema && (*schema)->skips_initial_scan;
+  return schema && !(*schema)->initial_scan_skips.empty();
 }
 
 bool IsTemporary(std::string_view definition) {
@@ -174,7 +174,13 @@ DefinitionChanges AddSynonyms(const DefinitionSet& present, std::span<const std:
 }
 
 void ExportIndex(const std::string& name, std::string_view definition, DefiningCommands& commands) {
-  const auto words = base::DecodeFields<std::vector<std::string_view>>(definition);
+  auto words = base::DecodeFields<std::vector<std::string_view>>(definition);
+  // The commands must be ones that FT.CREATE accepts.
+  if (const queries::Result<SchemaPtr> schema = SchemaOf(definition); schema && words) {
+    const std::vector<size_t>& skips = (*schema)->initial_scan_skips;
+    for (auto skip = skips.rbegin(); skip != skips.rend(); ++skip)
+      words->erase(words->begin() + static_cast<ptrdiff_t>(*skip));
+  }
   queries::Words rest = words ? queries::Words(*words) : queries::Words();
   const std::vector<SynonymGroup> groups = TakeSynonyms(rest);
   const auto add = [&commands](std::vector<std::string> head, queries::Words tail) {
@@ -253,8 +259,8 @@ void Create(SessionCall& call) {
     return call.reply.Error("ERR Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
   if (call.node.topology()->HasOlderNodes() && NeedsNewerNodes(*bytes))
     return call.reply.Error(kNotUpgradedError);
-  if (IsTemporary(*bytes) && SkipsInitialScan(*bytes))
-    return call.reply.Error("ERR SKIPINITIALSCAN is not supported with TEMPORARY");
+  if (SkipsInitialScan(*bytes))
+    return call.reply.Error("ERR SKIPINITIALSCAN is not supported: existing keys are indexed too");
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
     return call.reply.Error(RefusalOfTemporary(call));
   if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);

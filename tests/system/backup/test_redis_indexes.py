@@ -135,6 +135,14 @@ class FromRedis(Moves):
             self.assert_arrived(replica, CHANGED)
             self.assertEqual([node.call("DBSIZE") for node in (loaded, target, replica)], [3, 3, 3])
 
+    def test_an_index_that_has_skipped_its_initial_scan_loads_and_can_be_copied(self) -> None:
+        plain = "FT.CREATE new PREFIX 1 skipinitialscan SCHEMA t TAG"
+        loaded = self.starting_with(log(plain.replace("SCHEMA", "SKIPINITIALSCAN SCHEMA")), "appendonly.aof")
+        self.refused("only without its keys", loaded, "FT.DROPINDEX", "new", "DD")
+        target = self.single()
+        ended = copy(url(loaded), url(target))
+        self.assertEqual((ended.returncode, definitions(target)), (0, [plain]), ended.stderr)
+
     def test_a_replica_names_what_it_leaves_out(self) -> None:
         stream = log("FT._CREATEIFNX brief TEMPORARY 9 SCHEMA t TAG", "FT.ALIASUPDATE all brief", "FT.DICTADD d word",
                      "FT._ALTERIFNX people SCHEMA ADD $.s GEOSHAPE", "FT._ALTERIFNX people", "FT.DROP", "SET last 1")

@@ -317,6 +317,7 @@ class Alone(Searching):
                 ("32768", f"FT.CREATE new SCHEMA {VECTOR.replace('DIM 4', 'DIM 32769')}"),
                 ("1024", "FT.CREATE new SCHEMA " + " ".join(f"f{number} TAG" for number in range(1025))),
                 ("1024", f"FT.CREATE {'n' * 1025} SCHEMA a TAG"),
+                ("SKIPINITIALSCAN", "FT.CREATE new SKIPINITIALSCAN SCHEMA a TAG"),
                 ("SKIPINITIALSCAN", "FT.SYNUPDATE index group SKIPINITIALSCAN red"),
                 ("SYNONYMS", "FT.CREATE new SYNONYMS group 1 red SCHEMA a TAG"),
                 ("128 bytes", "FT.SYNUPDATE index group ''"),

@@ -39,15 +39,13 @@ class OneServer(case.Case):
         self.refused("No such language", self.second, "FT.SEARCH", "index", "x", "LANGUAGE", "klingon")
 
     def check_options_that_save_redis_work(self) -> None:
-        run(self.client, "FT.CREATE index SKIPINITIALSCAN INDEXALL ENABLE NOOFFSETS NOFIELDS SCHEMA v VECTOR "
+        run(self.client, "FT.CREATE index INDEXALL ENABLE NOOFFSETS NOFIELDS SCHEMA v VECTOR "
                          "SVS-VAMANA 10 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 GRAPH_MAX_DEGREE 40 COMPRESSION LVQ8",
             "HSET a v aaa@", "HSET b v zzz@")
         self.assertEqual(self.found("'*=>[KNN 1 @v $v SEARCH_WINDOW_SIZE 20]' PARAMS 2 v yyy@ DIALECT 2"), "b")
         info = described(self.second)
         self.assertEqual(info["index_options"], [b"NOFIELDS", b"NOOFFSETS", b"NOHL"])
         self.assertEqual(pairs(info["attributes"][0])["served_by"], b"HNSW")
-        self.refused("only without its keys", self.client, "FT.DROPINDEX", "index", "DD")
-        self.refused("with TEMPORARY", self.client, *"FT.CREATE brief TEMPORARY 9 SKIPINITIALSCAN SCHEMA t TAG".split())
 
     def check_a_parameter_may_have_escapes(self) -> None:
         run(self.client, "FT.CREATE index SCHEMA text TEXT tag TAG", r"HSET a text 'e\-mail' tag e-mail")

@@ -199,7 +199,8 @@ TEST_CASE("schema: options that only tune Redis are accepted") {
           "x TEXT WITHSUFFIXTRIE v VECTOR HNSW 16 TYPE bfloat16 DIM 32768 DISTANCE_METRIC ip M 2 "
           "EF_CONSTRUCTION 50 EPSILON 0.01 INITIAL_CAP 10 BLOCK_SIZE 10 INDEXMISSING")
           .value();
-  CHECK((schema.temporary_s == 60 && schema.skips_initial_scan && schema.score == 0.5));
+  CHECK((schema.temporary_s == 60 && schema.initial_scan_skips == std::vector<size_t>{4} &&
+         schema.score == 0.5));
   CHECK(schema.language == "german");
   const VectorOptions& vector = schema.Find("v")->vector;
   CHECK((vector.component == Component::kBFloat16 && vector.dimensions == 32768));

@@ -128,7 +128,7 @@ class SchemaParser {
     } else if (option == "TEMPORARY") {
       schema_.temporary_s = Count(option, 1, kTemporarySecondsMax);
     } else if (option == "SKIPINITIALSCAN") {
-      schema_.skips_initial_scan = true;
+      schema_.initial_scan_skips.push_back(word_count_ - args_.size() - 1);
     } else if (option == "FILTER") {
       schema_.filter = Next(option);
     } else if (option == "SYNONYMS") {
@@ -313,6 +313,7 @@ class SchemaParser {
   }
 
   Words args_;
+  const size_t word_count_ = args_.size();
   Schema schema_;
   size_t compile_steps_ = 0;
   std::string error_;
