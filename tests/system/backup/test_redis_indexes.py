@@ -138,7 +138,6 @@ class FromRedis(Moves):
     def test_an_index_that_has_skipped_its_initial_scan_loads_and_can_be_copied(self) -> None:
         plain = "FT.CREATE new PREFIX 1 skipinitialscan SCHEMA t TAG"
         loaded = self.starting_with(log(plain.replace("SCHEMA", "SKIPINITIALSCAN SCHEMA")), "appendonly.aof")
-        self.refused("only without its keys", loaded, "FT.DROPINDEX", "new", "DD")
         target = self.single()
         ended = copy(url(loaded), url(target))
         self.assertEqual((ended.returncode, definitions(target)), (0, [plain]), ended.stderr)

@@ -4,6 +4,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+from collections.abc import Callable, Iterable
 
 from loomtools import case, resp
 
@@ -13,7 +14,8 @@ COUNTS = range(1, 31)
 
 
 class Closing(case.Case):
-    def check(self, ending, *, tls, then=lambda workers: None):
+    def check(self, ending: bytes, *, tls: bool,
+              then: Callable[[Iterable[socket.socket]], object] = lambda workers: None) -> None:
         folder = self.enterContext(tempfile.TemporaryDirectory())
         key, certificate = f"{folder}/key", f"{folder}/certificate"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=node", "-keyout", key,
@@ -38,7 +40,7 @@ class Closing(case.Case):
         self.assertEqual({count: self.read_all(worker).count(JOB) for count, worker in workers.items()},
                          {count: count for count in COUNTS})
 
-    def read_all(self, worker):
+    def read_all(self, worker: socket.socket) -> bytearray:
         data = bytearray()
         try:
             while more := worker.recv(1 << 16):
@@ -47,20 +49,26 @@ class Closing(case.Case):
             pass
         return data
 
-    def test_quit_over_tls(self):
+    def test_quit_over_tls(self) -> None:
         self.check(b"QUIT\r\n", tls=True)
 
-    def test_a_protocol_error_over_tls(self):
+    def test_a_protocol_error_over_tls(self) -> None:
         self.check(b"*x\r\n", tls=True)
 
-    def test_the_end_of_input_over_tls(self):
-        self.check(b"", tls=True, then=lambda workers: [socket.socket.shutdown(w, socket.SHUT_WR) for w in workers])
+    def test_the_end_of_input_over_tls(self) -> None:
+        def end(workers: Iterable[socket.socket]) -> None:
+            for worker in workers:
+                socket.socket.shutdown(worker, socket.SHUT_WR)
+        self.check(b"", tls=True, then=end)
 
-    def test_input_after_quit(self):
-        self.check(b"QUIT\r\n", tls=False, then=lambda workers: [worker.sendall(b"PING\r\n") for worker in workers])
+    def test_input_after_quit(self) -> None:
+        def ping(workers: Iterable[socket.socket]) -> None:
+            for worker in workers:
+                worker.sendall(b"PING\r\n")
+        self.check(b"QUIT\r\n", tls=False, then=ping)
 
-    def test_a_shutdown_over_tls(self):
-        def stop(_):
+    def test_a_shutdown_over_tls(self) -> None:
+        def stop(_: object) -> None:
             self.node.ask_to_stop()
             self.eventually(lambda: self.node.answers("PING"), None)
         self.check(b"", tls=True, then=stop)

@@ -43,8 +43,8 @@ class HttpClients(case.Case):
         client = self.open(self.start())
         client.request("PUT", KEY, "<script></script>", {"Content-Type": "text/html"})
         self.assertEqual(self.status(client), 204)
-        for method, headers in ("GET", {}), ("HEAD", {}), ("GET", {"If-None-Match": "*"}):
-            client.request(method, KEY, headers=headers)
+        for method, known in ("GET", '"other"'), ("HEAD", '"other"'), ("GET", "*"):
+            client.request(method, KEY, headers={"If-None-Match": known})
             with client.getresponse() as response:
                 response.read()
                 policy = response.headers.get("Content-Security-Policy", "").split()

@@ -4,7 +4,7 @@ from loomtools import case
 
 
 class Log(case.Case):
-    def test_a_message_is_one_line_without_control_characters(self):
+    def test_a_message_is_one_line_without_control_characters(self) -> None:
         node = self.deploy().servers[0]
         controls = [chr(code) for code in (*range(0x20), *range(0x7f, 0xa0), 0x2028, 0x2029)]
         for control in controls:

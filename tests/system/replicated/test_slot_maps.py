@@ -3,7 +3,8 @@
 import socket
 
 from loomtools import case, forwarding, resp
-from loomtools.deployment import ELECTING
+from loomtools.deployment import ELECTING, Deployment
+from loomtools.server import Server
 
 KEYS = {b"key:%d" % number for number in range(120)}
 OUTDATED = "^CLUSTERDOWN The masters have changed"
@@ -12,44 +13,48 @@ OUTDATED = "^CLUSTERDOWN The masters have changed"
 class Client(resp.Connection):
     """Connects from 127.0.0.`host`."""
 
-    def __init__(self, node, host):
+    def __init__(self, node: Server, host: int) -> None:
         self.socket = socket.create_connection((node.host, node.port), case.WAIT_SECONDS, (f"127.0.0.{host}", 0))
         self.file = self.socket.makefile("rb")
 
-    def scan(self):
-        found, cursor = set(), 0
+    def scan(self) -> set[bytes]:
+        found: set[bytes] = set()
+        cursor = b""
         while cursor != b"0":
-            cursor, page = self.call("SCAN", cursor, "COUNT", 1000)
+            cursor, page = self.call("SCAN", cursor or 0, "COUNT", 1000)
             found.update(page)
         return found
 
 
 class SlotMaps(case.Case):
-    def open(self, node, host, *first_command):
+    fleet: Deployment
+    first: Server
+
+    def open(self, node: Server, host: int, *first_command: str) -> Client:
         client = self.enterContext(Client(node, host))
         client.call(*first_command or ["PING"])
         return client
 
-    def on_keys(self, command, *rest):
+    def on_keys(self, command: str, *rest: object) -> dict[bytes, object]:
         """Returns the reply for each key."""
-        replies = {}
+        replies: dict[bytes, object] = {}
         for first, last, port in forwarding.leaders(self.first.port):
             keys = [key for key in KEYS if first <= forwarding.slot_of(key.decode()) <= last]
             replies.update(zip(keys, self.connect(self.fleet.by_port(port)).call_all(
                 [(command, key, *rest) for key in keys])))
         return replies
 
-    def flushed_by(self, *clients):
+    def flushed_by(self, *clients: Client) -> set[bytes]:
         for client in clients:
             client.call("FLUSHALL")
         gone = {key for key, exists in self.on_keys("EXISTS").items() if not exists}
         self.on_keys("SET", 1)
         return gone
 
-    def own_keys(self, node):
+    def own_keys(self, node: Server) -> set[bytes]:
         return set(self.open(node, 1).call("KEYS", "*"))
 
-    def test_through_a_restart(self):
+    def test_through_a_restart(self) -> None:
         self.fleet = self.deploy(*ELECTING, "--cluster-election-wait", "20000", view="redis-cluster", partitions=6)
         restarted, *survivors = self.fleet.servers
         self.first = survivors[0]
