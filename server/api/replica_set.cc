@@ -53,7 +53,7 @@ size_t ReplicaSet::CountUp() const {
 
 ClientRoute RouteOf(const Session& session) {
   return {session.origin.encrypted, session.origin.sentinel, session.origin.LocalHost(),
-          session.origin.redis_cluster};
+          session.origin.redis_cluster, session.origin.master_port};
 }
 
 ReplicaSet ReplicaSetOf(const Topology& topology, const Settings& settings,

@@ -60,6 +60,7 @@ struct ClientRoute {
   bool sentinel = false;
   std::string local_host = {};
   bool redis_cluster = false;
+  bool master_port = false;
 };
 ClientRoute RouteOf(const Session& session);
 

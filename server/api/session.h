@@ -37,6 +37,7 @@ struct ClientOrigin {
   int file_descriptor = -1;  // Only shown by CLIENT LIST.
   bool unix_socket = false;
   bool encrypted = false;
+  bool master_port = false;    // It uses master-port or tls-master-port.
   bool sentinel = false;       // It uses sentinel-port, where `default` is not an ACL user.
   bool redis_cluster = false;  // It uses redis-cluster-port, or the next.
   bool replica_port = false;   // It uses redis-cluster-replica-port.
@@ -157,7 +158,7 @@ struct ClientModes {
 // What a client may believe about the role of its node, in the view as one Redis.
 struct ExpectedRole {
   bool replica = false;   // It has asked for the role while the node followed.
-  bool master = false;    // The node has been the master since the client connected.
+  bool master = false;    // The node has been shown as the master since the client connected.
   bool own_keys = false;  // In any view: its previous command has listed the nodes of a cluster.
   bool many_masters = false;  // Some command of it has.
   ConnectionMap slots;        // In Redis Cluster.

@@ -36,7 +36,8 @@ ClientSession::ClientSession(const SessionContext& context, Identity identity)
   if (origin.http) info.name = "http";
   login.authenticated = origin.sentinel && state.settings->sentinel_requirepass.empty();
   if (!origin.sentinel) SetUser(*state.users, state.users->default_user());
-  expects.master = SeesOneRedis(state, *this) && state.Leads(kMasterPartition);
+  expects.master =
+      SeesOneRedis(state, *this) && (origin.master_port || state.Leads(kMasterPartition));
 }
 
 ClientSession::~ClientSession() { multi.Unwatch(); }

@@ -72,7 +72,7 @@ std::string ReplicationRefusal(const ShardState& state, const Session& session,
 // Whether the master of one Redis is another node, and would run the command.
 bool IsForOtherMaster(const ShardState& state, const Session& session, const Command& command) {
   if (!state.clustered() || state.partitions() != 1 || state.Leads(kMasterPartition) ||
-      !SeesOneRedis(state, session))
+      !SeesOneRedis(state, session) || session.origin.master_port)
     return false;
   return MayChangeKeys(command) ||
          (command.Has(kRead) && !session.modes.readonly && !state.settings->cluster_follower_reads);

@@ -32,13 +32,22 @@ ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client) {
   return ReplicaSetOf(*node.topology(), node.settings(), client, node.roles->Offsets());
 }
 
-void NoteRoleQuery(SessionCall& call) {
-  if (!call.sees_one_redis()) return;
-  call.session.expects.replica = !ReplicaSetFor(call.node, {}).is_master();
+ReplicaSet PresentedSetFor(Services& node, const ClientRoute& client) {
+  ReplicaSet set = ReplicaSetFor(node, client);
+  if (!client.master_port) return set;
+  set.master_id = set.self;
+  set.master_is_up = true;
+  return set;
 }
 
+bool SeesReplica(const SessionCall& call) {
+  return call.sees_one_redis() && !PresentedSetFor(call.node, RouteOf(call.session)).is_master();
+}
+
+void NoteRoleQuery(SessionCall& call) { call.session.expects.replica = SeesReplica(call); }
+
 void ReplyRole(SessionCall& call) {
-  const ReplicaSet set = ReplicaSetFor(call.node, RouteOf(call.session));
+  const ReplicaSet set = PresentedSetFor(call.node, RouteOf(call.session));
   resp::Writer& reply = call.reply;
   if (call.session.origin.sentinel) {
     reply.Array(2);

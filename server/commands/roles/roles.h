@@ -12,6 +12,12 @@ namespace server::commands {
 
 ReplicaSet ReplicaSetFor(Services& node, const ClientRoute& client);
 
+// The set that the role of this node is taken from. On a master port, this node is its master: the
+// client has one address for all nodes, and could do nothing with a replica but refuse to write.
+ReplicaSet PresentedSetFor(Services& node, const ClientRoute& client);
+// Whether the client sees one Redis, and this node as a replica of it.
+bool SeesReplica(const SessionCall& call);
+
 // Records that the client chooses its node by the role; see ApplyPromotion. HELLO and a
 // whole INFO do not count, because ordinary clients send them when they connect.
 void NoteRoleQuery(SessionCall& call);

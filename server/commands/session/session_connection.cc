@@ -73,10 +73,9 @@ void ReplyHello(SessionCall& call) {
   if (call.session.origin.sentinel) {
     reply.Bulk("sentinel");
   } else {
-    const bool follows = call.sees_one_redis() && !ReplicaSetFor(call.node, {}).is_master();
     reply.Bulk(call.sees_cluster() ? "cluster" : "standalone");
     reply.Bulk("role");
-    reply.Bulk(follows || call.node.settings().replicaof ? "replica" : "master");
+    reply.Bulk(SeesReplica(call) || call.node.settings().replicaof ? "replica" : "master");
   }
   reply.Bulk("modules");
   ReplyModules(reply);

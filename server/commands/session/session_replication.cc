@@ -172,8 +172,7 @@ void ReplicaOf(SessionCall& call) {
           "ERR REPLICAOF not allowed in cluster mode: use loomcache-copy-from-redis --follow");
     }
     // Scripts send this to a master to make sure that it is one.
-    const bool follows = call.sees_one_redis() && !ReplicaSetFor(call.node, {}).is_master();
-    return follows ? NoFailover(call) : call.reply.Ok();
+    return SeesReplica(call) ? NoFailover(call) : call.reply.Ok();
   }
   if (promotes) return call.node.replication.ReplicaOf(std::nullopt, call.session.Defer());
   const auto master = ParseMasterAddress(call.args[1], call.args[2]);

@@ -69,7 +69,7 @@ std::string ReplicationSection(const InfoParts& parts) {
   InfoSection section("Replication");
   if (shows_raft) {
     for (const auto& [name, value] :
-         commands::RoleFields(commands::ReplicaSetFor(parts.caller.services(), parts.client))) {
+         commands::RoleFields(commands::PresentedSetFor(parts.caller.services(), parts.client))) {
       section.Add(name, value);
     }
     AddReplicaLines("psync_replica", status, section);

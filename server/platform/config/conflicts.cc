@@ -41,6 +41,8 @@ std::string FaultOfPorts(const Settings& settings) {
   const std::pair<std::string_view, int64_t> ports[] = {
       {"port", settings.port},
       {"tls-port", settings.tls_port},
+      {"master-port", settings.master_port},
+      {"tls-master-port", settings.tls_master_port},
       {"cluster-port", settings.cluster_enabled ? settings.cluster_port : 0},
       {"http-port", settings.http_port},
       {"sentinel-port", settings.sentinel_port},

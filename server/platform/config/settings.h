@@ -329,6 +329,8 @@ struct Settings {
   int64_t redis_cluster_replica_port = 0;   // 0: none.
   bool redis_cluster_tls = false;
   bool cluster_follower_reads = false;
+  int64_t master_port = 0;      // 0: none.
+  int64_t tls_master_port = 0;  // Likewise.
   bool sentinel_tls = false;
   int64_t sentinel_port = 0;           // 0: none.
   int64_t sentinel_announce_port = 0;  // 0: the real one.

@@ -126,8 +126,8 @@ int64_t ExpiryOf(SSL_CTX* context) {
 void TlsContext::Free::operator()(ssl_ctx_st* context) const { SSL_CTX_free(context); }
 
 bool TlsContext::IsWanted(const Settings& settings) {
-  return settings.tls_port != 0 || settings.https_port != 0 || settings.tls_cluster ||
-         (settings.tls_replication && !settings.tls_cert_file.empty()) ||
+  return settings.tls_port != 0 || settings.tls_master_port != 0 || settings.https_port != 0 ||
+         settings.tls_cluster || (settings.tls_replication && !settings.tls_cert_file.empty()) ||
          (settings.http_port != 0 && settings.http_tls);
 }
 

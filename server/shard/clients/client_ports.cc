@@ -11,6 +11,8 @@ namespace server {
 bool ClientPorts::Bind() {
   const Settings& settings = loop_.settings();
   if (!BindPort(settings.port, {}) || !BindPort(settings.tls_port, {.encrypted = true}) ||
+      !BindPort(settings.master_port, {.master_port = true}) ||
+      !BindPort(settings.tls_master_port, {.encrypted = true, .master_port = true}) ||
       !BindPort(settings.redis_cluster_port,
                 {.encrypted = settings.redis_cluster_tls, .redis_cluster = true}) ||
       !BindPort(

@@ -271,6 +271,8 @@ TEST_CASE("config: no two listeners are given one port") {
   CHECK(Contains(clash({"--port", "7000", "--tls-port", "7000"}),
                  "'port' and 'tls-port' must differ, and both are 7000"));
   CHECK(Contains(clash({"--http-port", "6379"}), "'port' and 'http-port' must differ"));
+  CHECK(Contains(clash({"--master-port", "6379"}), "'port' and 'master-port' must differ"));
+  CHECK(Contains(clash({"--tls-master-port", "6379"}), "and 'tls-master-port' must differ"));
   CHECK(Contains(clash({"--tls-port", "8080", "--http-port", "8080"}),
                  "'tls-port' and 'http-port' must differ"));
   const std::vector<std::string> cluster = {"--cluster-enabled", "yes", "--seeds", "a:1"};
