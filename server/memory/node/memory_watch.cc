@@ -30,9 +30,7 @@ uint64_t HolesOf(const AllocatorMemory& memory) {
 }  // namespace
 
 void MemoryWatch::Tick(uint64_t now_ms) {
-  // A container's limit can change while it runs.
-  if (config_.settings().maxmemory_process <= 0 && now_ms / 2000 != ticked_ms_ / 2000)
-    config_.ReadAvailableMemory();
+  if (now_ms / 2000 != ticked_ms_ / 2000) FollowContainer();
   const Settings& settings = config_.settings();
   const uint64_t limit = settings.process_bytes_max();
   if (shards_.shared().limits.has_process_limit.exchange(limit != 0) != (limit != 0)) {
@@ -60,6 +58,19 @@ void MemoryWatch::Tick(uint64_t now_ms) {
 }
 
 bool MemoryWatch::idle() const { return defrag_.effort() == 0; }
+
+// A container's limit can change while it runs. Kubernetes counts the page cache as memory in use,
+// and the kernel frees none of it while the old limit is far away.
+void MemoryWatch::FollowContainer() {
+  if (config_.settings().maxmemory_process <= 0) config_.ReadAvailableMemory();
+  if (!RecentContainerAccount().awaits_page_cache || drops_page_cache_) return;
+  drops_page_cache_ = true;
+  if (!page_cache_worker_) page_cache_worker_.emplace("page-cache", /*background=*/true);
+  page_cache_worker_->Submit([this, folder = config_.settings().dir] {
+    DropPageCache(folder);
+    drops_page_cache_ = false;
+  });
+}
 
 // The allocator's statistics are expensive, so they are read often only while the sizes change.
 void MemoryWatch::ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data) {

@@ -2,11 +2,14 @@
 // the pressure, and when to defragment (docs/internals/process-memory.md).
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <optional>
 
 #include "server/memory/shard/defrag_schedule.h"
 #include "server/node/live_config.h"
 #include "server/platform/io/process_memory.h"
+#include "server/platform/io/worker.h"
 
 namespace server {
 
@@ -18,6 +21,7 @@ class MemoryWatch {
   bool idle() const;
 
  private:
+  void FollowContainer();
   void ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data);
   void UpdateBudget(uint64_t now_ms, uint64_t limit);
   void PublishWork(const ProcessBudget::Sample& sample);
@@ -39,6 +43,8 @@ class MemoryWatch {
   uint64_t ticked_ms_ = 0;
   uint64_t warned_ms_ = 0;
   uint64_t worked_ms_ = 0;
+  std::atomic<bool> drops_page_cache_ = false;
+  std::optional<Worker> page_cache_worker_;  // Last, so that its thread ends first.
 };
 
 }  // namespace server

@@ -1,5 +1,6 @@
 #include "server/platform/io/container_account.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -21,6 +22,22 @@ std::optional<uint64_t> NumberIn(const std::filesystem::path& path) {
   uint64_t number = 0;
   if (!(std::ifstream(path) >> number)) return std::nullopt;
   return number;
+}
+
+std::string MemoryStatIn(const std::filesystem::path& folder) {
+  std::string stat;
+  std::getline(std::ifstream(folder / "memory.stat"), stat, '\0');
+  return stat;
+}
+
+// Version 1 has a number near INT64_MAX for a group without a limit.
+std::optional<uint64_t> LimitIn(const std::filesystem::path& folder) {
+  constexpr uint64_t kUnlimitedBytesMin = uint64_t{1} << 62;
+  uint64_t lowest = UINT64_MAX;
+  for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"})
+    lowest = std::min(lowest, NumberIn(folder / file).value_or(UINT64_MAX));
+  if (lowest >= kUnlimitedBytesMin) return std::nullopt;
+  return lowest;
 }
 
 // Each line of memory.stat is a name and a number.
@@ -55,23 +72,32 @@ uint64_t ContainerAccount::ChargeAgainst(uint64_t process_limit) const {
 // Of equal limits the outermost is reached first, because its group contains the others.
 MemoryGroup FindMemoryGroup(const std::filesystem::path& root) {
   MemoryGroup lowest;
+  std::filesystem::path own;
   for (const std::filesystem::path& folder : ControlGroupFolders(root, "memory")) {
-    for (const char* file : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
-      const uint64_t limit = NumberIn(folder / file).value_or(UINT64_MAX);
-      if (limit < lowest.limit_bytes) lowest = {folder, limit};
-    }
+    const uint64_t limit = LimitIn(folder).value_or(UINT64_MAX);
+    if (limit < lowest.limit_bytes) lowest = {folder, limit};
+    if (access((folder / "memory.stat").c_str(), R_OK) == 0) own = folder;
   }
+  if (own.empty()) return lowest;
+
+  // Only version 1 tells a group the limit of the ancestors that it cannot see.
+  const auto inherited = StatField(MemoryStatIn(own), "hierarchical_memory_limit");
+  if (inherited && *inherited < lowest.limit_bytes) lowest = {own, *inherited};
+  // The kubelet lowers no limit below the memory in use, so the process has to shrink first.
+  const uint64_t wanted = NumberIn(root / "etc/loomcache/pod/memory-limit").value_or(0);
+  if (wanted != 0 && wanted < lowest.limit_bytes) lowest = {own, wanted, LimitIn(own).has_value()};
   return lowest;
 }
 
 ContainerAccount ReadContainerAccount(const std::filesystem::path& root, const MemoryGroup& group) {
   // Other threads allocate and free meanwhile, which must not look like another process.
   const uint64_t own_before = OwnAnonymousBytes(root);
-  std::string stat;
-  std::getline(std::ifstream(group.folder / "memory.stat"), stat, '\0');
+  const std::string stat = MemoryStatIn(group.folder);
   const auto field = [&stat](std::string_view name) { return StatField(stat, name).value_or(0); };
   const uint64_t anonymous = field("anon") + field("total_rss");  // Each version has one of them.
-  ContainerAccount account{.limit_bytes = group.limit_bytes};
+  ContainerAccount account{
+      .limit_bytes = group.limit_bytes,
+      .awaits_page_cache = group.is_shrinking && anonymous < group.limit_bytes};
   if (BytesBeyond(anonymous, own_before) > group.limit_bytes / 256)
     account.other_process_bytes =
         BytesBeyond(anonymous, std::max(own_before, OwnAnonymousBytes(root)));
@@ -90,6 +116,22 @@ ContainerAccount ReadContainerAccount(const std::filesystem::path& root, const M
   account.kernel_bytes = std::min(NumberIn(group.folder / "memory.kmem.usage_in_bytes").value_or(0),
                                   group.limit_bytes / 32);
   return account;
+}
+
+void DropPageCache(const std::filesystem::path& folder) {
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator
+           entry(folder, std::filesystem::directory_options::skip_permission_denied, error),
+       end;
+       !error && entry != end; entry.increment(error)) {
+    // Closing RocksDB's lock file, which is empty, would release the lock.
+    std::error_code no_file;
+    if (entry->file_size(no_file) == 0 || no_file) continue;
+    const int descriptor = open(entry->path().c_str(), O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0) continue;
+    posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED);
+    close(descriptor);
+  }
 }
 
 }  // namespace server

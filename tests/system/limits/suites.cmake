@@ -24,6 +24,7 @@ loom_test(limits.making_room 900 ${room})
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
           many_commands take_across list_end zset_end long_heads long_fields)
 loom_test(limits.small_container 900 ${small})
+loom_test(limits.hidden_limits 900 ${python} tests/system/limits/hidden_limits.py ${server} --limit-mb 256)
 loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
 loom_test(limits.client_buffers 900 ${buffers} --limit-mb 128)

@@ -53,6 +53,39 @@ TEST_CASE_FIXTURE(GroupFiles, "container: the lowest limit of a group and its an
   CHECK(FindMemoryGroup(root).limit_bytes == 3000);
 }
 
+TEST_CASE_FIXTURE(GroupFiles, "container: version 1 tells the limit of a hidden ancestor") {
+  Write("sys/fs/cgroup/memory/memory.stat", "hierarchical_memory_limit 2000\ntotal_shmem 7\n");
+  for (const char* own_limit : {"9223372036854771712\n", "3000\n"}) {
+    for (const char* groups : {"4:memory:/ecs/task/1\n0::/\n", "4:memory:/\n"}) {
+      Write("proc/self/cgroup", groups);
+      Write("sys/fs/cgroup/memory/memory.limit_in_bytes", own_limit);
+      CHECK(Read().limit_bytes == 2000);
+      CHECK(Read().file_bytes == 7);
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(GroupFiles, "container: the limit that Kubernetes wants counts if it is lower") {
+  Write("proc/self/cgroup", "0::/\n");
+  Write("sys/fs/cgroup/memory.max", "3000\n");
+  Write("sys/fs/cgroup/memory.stat", "anon 2500\n");
+  for (const char* wanted : {"3000", "4000", "0", ""}) {
+    Write("etc/loomcache/pod/memory-limit", wanted);
+    CHECK(Read().limit_bytes == 3000);
+    CHECK(!Read().awaits_page_cache);
+  }
+  Write("etc/loomcache/pod/memory-limit", "2000");
+  CHECK(Read().limit_bytes == 2000);
+  CHECK(!Read().awaits_page_cache);
+  Write("sys/fs/cgroup/memory.stat", "anon 1500\n");
+  CHECK(Read().awaits_page_cache);
+
+  // For a container without a limit, the file has that of the pod or of the machine.
+  Write("sys/fs/cgroup/memory.max", "max\n");
+  CHECK(Read().limit_bytes == 2000);
+  CHECK(!Read().awaits_page_cache);
+}
+
 TEST_CASE_FIXTURE(GroupFiles, "container: version 2 counts all but the caches") {
   Write("proc/self/cgroup", "0::/pod/server\n");
   Write("sys/fs/cgroup/pod/memory.max", "3200000\n");
