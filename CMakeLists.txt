@@ -20,6 +20,7 @@ find_package(RocksDB REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv>=1.44.2)
 pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing>=2.3)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
+pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87)
 pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET openssl)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
@@ -75,7 +76,7 @@ loom_library(loom_scripting FOLDERS server/scripting LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io FOLDERS server/platform/io REPLACEABLE dns_resolver process_memory spare_memory thread_probe
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
-target_link_libraries(loom_io PRIVATE PkgConfig::URING)
+target_link_libraries(loom_io PRIVATE PkgConfig::URING PkgConfig::CURL)
 loom_library(loom_call FOLDERS server/call server/memory/call server/tiering/call REPLACEABLE ticks LINK loom_acl loom_storage)
 # Log entries name commands and checkpoints name types. FindCommand and FindFamilyType are therefore
 # declared low down, and defined with the families.

@@ -27,7 +27,7 @@ COPY --from=build --chown=65532:65532 /state /var/lib
 USER 65532:65532
 WORKDIR /var/lib/loomcache
 VOLUME /var/lib/loomcache
-EXPOSE 6379 6380 8080 16379 26379
+EXPOSE 6379 6380 6381 6382 8080 16379 26379
 # A container is reached from outside of it; who may do so is the network's to decide, or requirepass's.
 ENV LOOMCACHE_DIR=/var/lib/loomcache LOOMCACHE_PROTECTED_MODE=no
 # For `kubectl exec`, with a runtime that sets no PATH of its own.

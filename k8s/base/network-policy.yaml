@@ -32,6 +32,7 @@ spec:
                 values: ["true"]
       ports:
         - port: 6379
+        - port: 6381  # Of the component `master-port`.
         - port: 8080
   egress:
     - to:

@@ -18,7 +18,7 @@ spec:
       targetPort: bus
     - name: redis
       port: 6379
-      targetPort: redis
+      targetPort: 6379
     - name: http
       port: 8080
       targetPort: http

@@ -144,6 +144,17 @@ spec:
             # The log is in wal/ below it, checkpoints are beside that.
             - name: data
               mountPath: /var/lib/loomcache
+            - name: pod
+              mountPath: /etc/loomcache/pod
+              readOnly: true
+      volumes:
+        # The kubelet lowers no memory limit below the memory in use. This file has the new limit
+        # first, so that the server can shrink.
+        - name: pod
+          downwardAPI:
+            items:
+              - path: memory-limit
+                resourceFieldRef: {containerName: loomcache, resource: limits.memory, divisor: "1"}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -100,7 +100,7 @@ networkPolicy:
   extraEgress: []
 
 service:
-  # In the view one-redis, add a Service that leads to the master. The pods get the right to patch each other for it.
+  # In the view one-redis, add a Service that leads to the master. The pods get the right to patch that Service.
   master: true
   # The Service over all pods sends each client to a ready pod in its own zone, if there is one. Needs Kubernetes 1.31.
   preferSameZone: true

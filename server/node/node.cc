@@ -9,7 +9,7 @@
 #include "base/system_random.h"
 #include "server/http/server/http_server.h"
 #include "server/node/log_pacing.h"
-#include "server/node/pod_labeller.h"
+#include "server/node/master_service.h"
 #include "server/platform/io/process_signals.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/io/signal_watch.h"
@@ -92,7 +92,9 @@ bool Node::Open(const Growth& growth) {
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
   definitions_.Start();
-  labeller_ = PodLabeller::Make(shards_[0].loop());
+  if (!settings_.master_service.empty())
+    master_service_ =
+        std::make_unique<MasterService>(settings_.master_service, settings_.pod_namespace);
   if (settings_.cluster_enabled) return membership_.Start(growth);
   replicas_.OpenSingleServer();
   return true;
@@ -136,7 +138,7 @@ void Node::Serve() {
 void Node::StopParts() {
   assert(!shards_.running());  // Running shards would call the parts.
   http_.reset();
-  labeller_.reset();
+  master_service_.reset();
   saves_.Cancel();
   replication_.reset();
   membership_.Stop();
@@ -161,7 +163,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   if (!stopping()) start_watch_.Tick(monotonic_ms);
   overview_.Tick(monotonic_ms);
   certificates_.Tick(monotonic_ms);
-  if (labeller_) labeller_->Tick(monotonic_ms);
+  if (master_service_) master_service_->Tick(*shards_[0].state().topology, monotonic_ms);
   PaceLog(monotonic_ms);
   if (!stopping()) saves_.Tick(monotonic_ms);
   shutdown_.Tick(monotonic_ms);
@@ -246,6 +248,7 @@ NodeSummary Node::Summary() const {
           .started_s = start_.time_s,
           .uptime_s = base::ReadUnixSeconds() - start_.time_s,
           .certificate_expires_s = certificates_.expires_s(),
+          .master_service_failing = master_service_ && master_service_->failing(),
           .saves = saves_.status(),
           .registry = membership_.registry_status()};
 }

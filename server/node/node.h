@@ -23,7 +23,7 @@
 namespace server {
 
 class HttpServer;
-class PodLabeller;
+class MasterService;
 
 class Node final : ShardOwner, NodeStatus {
  public:
@@ -90,8 +90,8 @@ class Node final : ShardOwner, NodeStatus {
   // The shards use the parts above, so they are destroyed first. The parts do not use the shards
   // before Open.
   ShardGroup shards_;
-  std::unique_ptr<HttpServer> http_;       // Null without http-port.
-  std::unique_ptr<PodLabeller> labeller_;  // Null without pod-labels-master.
+  std::unique_ptr<HttpServer> http_;               // Null without http-port.
+  std::unique_ptr<MasterService> master_service_;  // Null without master-service.
   std::unique_ptr<RdbWorker> rdb_worker_;
   std::optional<CompressionWatch> compression_watch_;
   std::optional<TierWatch> tier_watch_;

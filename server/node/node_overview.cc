@@ -242,6 +242,7 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.master_link_down =
       !settings.cluster_enabled && settings.replicaof && !shards.shared().counters.master_link_up;
   facts.certificate_expires_s = static_cast<uint64_t>(summary.certificate_expires_s);
+  facts.master_service_failing = summary.master_service_failing;
   return facts;
 }
 

@@ -162,6 +162,14 @@ groups:
     annotations:
       summary: Over 90 % of maxclients are connected.
       description: Look for a connection leak with CLIENT LIST. Then set timeout or raise maxclients.
+  - alert: LoomCacheMasterServiceFailing
+    expr: loomcache_master_service_failing == 1
+    for: 10m
+    labels:
+      severity: warning
+    annotations:
+      summary: A pod cannot keep the master's Service on the master.
+      description: Read the cause in the pod's log. Check the pods' Role, and their way to Kubernetes' API.
   - alert: LoomCacheCertificateExpiring
     expr: loomcache_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
     for: 10m

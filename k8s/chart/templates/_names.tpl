@@ -48,6 +48,18 @@ sentinel: 26379
 {{- end }}
 {{- end -}}
 
+{{/*
+The same ports in a pod. A Service finds its target by name in each pod, so it also serves during a rollout that moves a name.
+*/}}
+{{- define "loomcache.podPorts" -}}
+{{- $ports := include "loomcache.clientPorts" . | fromYaml -}}
+{{- if include "loomcache.hasMasterPort" . -}}
+  {{- if not .Values.tls.only }}{{ $ports = merge (dict "node" 6379 "redis" 6381) $ports }}{{ end -}}
+  {{- if .Values.tls.enabled }}{{ $ports = merge (dict "node-tls" 6380 "redis-tls" 6382) $ports }}{{ end -}}
+{{- end -}}
+{{- toYaml $ports -}}
+{{- end -}}
+
 {{/* The number of pods before this upgrade. Empty at an installation, and where Helm cannot ask Kubernetes. */}}
 {{- define "loomcache.replicasBefore" -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "loomcache.name" .) }}{{ .spec.replicas }}{{ end -}}

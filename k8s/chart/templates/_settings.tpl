@@ -20,6 +20,12 @@
 {{- if and (.Values.service).master .Values.cluster.enabled (eq .Values.cluster.view "one-redis") }}yes{{ end -}}
 {{- end -}}
 
+{{/* Not empty if the Services lead to ports at which every pod presents itself as the master. They came with 0.5.0. */}}
+{{- define "loomcache.hasMasterPort" -}}
+{{- $isOld := regexMatch "^v?0[.][1-4][.]" (toString .Values.image.tag) -}}
+{{- if and .Values.cluster.enabled (eq .Values.cluster.view "one-redis") (not $isOld) }}yes{{ end -}}
+{{- end -}}
+
 {{/* Not empty if keys and the console need TLS, and so have a port of their own. */}}
 {{- define "loomcache.hasHttps" -}}
 {{- $isOff := eq (toString (get (.Values.settings | default dict) "https-port")) "0" -}}
@@ -93,7 +99,11 @@ be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
   {{- $all = merge $all (dict "tls-port" 6380 "tls-auth-clients" "no" "tls-cert-file" "/etc/loomcache/tls/tls.crt"
       "tls-key-file" "/etc/loomcache/tls/tls.key" "tls-ca-cert-file" "/etc/loomcache/tls/ca.crt") -}}
 {{- end -}}
-{{- if include "loomcache.hasMaster" . }}{{ $_ := set $all "pod-labels-master" "yes" }}{{ end -}}
+{{- if include "loomcache.hasMaster" . }}{{ $_ := set $all "master-service" (print (include "loomcache.name" .) "-master") }}{{ end -}}
+{{- if include "loomcache.hasMasterPort" . -}}
+  {{- if not .Values.tls.only }}{{ $_ := set $all "master-port" 6381 }}{{ end -}}
+  {{- if .Values.tls.enabled }}{{ $_ := set $all "tls-master-port" 6382 }}{{ end -}}
+{{- end -}}
 {{- if .Values.tls.only }}{{ $_ := set $all "port" 0 }}{{ end -}}
 {{- if (.Values.ingress).enabled }}{{ $_ := set $all "http-data" "yes" }}{{ end -}}
 {{- if include "loomcache.hasHttps" . }}{{ $_ := set $all "https-port" 8443 }}{{ end -}}

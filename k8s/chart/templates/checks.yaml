@@ -68,7 +68,7 @@
   {{- if has $setting (list "tiering" "tiering-max-disk") -}}
     {{- fail (printf "settings.%s cannot be set: use tiering.mode and tiering.maxDisk, which fit the volume" $setting) -}}
   {{- end -}}
-  {{- if regexMatch "^(dir|profile|requirepass|aclfile|bootstrap-expect|discovery|cluster-(enabled|view)|(cluster-|http-|tls-|sentinel-)?port|http-tls|tls-auth-clients)$" $setting -}}
+  {{- if regexMatch "^(dir|profile|requirepass|aclfile|bootstrap-expect|discovery|cluster-(enabled|view)|(cluster-|http-|tls-|sentinel-|master-|tls-master-)?port|master-service|http-tls|tls-auth-clients)$" $setting -}}
     {{- fail (printf "settings.%s cannot be set: the chart's objects depend on it" $setting) -}}
   {{- end -}}
 {{- end -}}

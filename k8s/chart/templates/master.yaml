@@ -1,6 +1,6 @@
 {{- $name := include "loomcache.name" . }}
 {{- if include "loomcache.hasMaster" . }}
-# For clients of one Redis: the master, which takes the label from the other pods.
+# For clients of one Redis: all pods, until they add the name of the master's pod to the selector.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,6 @@ metadata:
 spec:
   type: ClusterIP
   selector: {{- include "loomcache.selector" . | nindent 4 }}
-    loomcache/master: "true"
   ports:
     {{- range $port, $number := include "loomcache.clientPorts" . | fromYaml }}
     - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
@@ -25,8 +24,12 @@ metadata:
   labels: {{- include "loomcache.labels" . | nindent 4 }}
 rules:
   - apiGroups: [""]
+    resources: [services]
+    verbs: [get, patch]
+    resourceNames: [{{ $name }}-master]
+  - apiGroups: [""]
     resources: [pods]
-    verbs: [patch]
+    verbs: [get]
     # With spare names for pods that `kubectl scale` adds.
     resourceNames:
       {{- range until (add (.Values.replicas | default 1) 16 | int) }}

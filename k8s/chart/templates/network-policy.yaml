@@ -1,4 +1,5 @@
 {{- $name := include "loomcache.name" . }}
+{{- $masterPorts := dict "6379" 6381 "6380" 6382 }}
 {{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -24,6 +25,9 @@ spec:
       ports:
         {{- range include "loomcache.clientPorts" . | fromYaml }}
         - port: {{ . }}
+        {{- with get $masterPorts (toString .) }}
+        - port: {{ . }}
+        {{- end }}
         {{- end }}
     {{- if .Values.metrics.serviceMonitor }}
     - from:
@@ -48,6 +52,7 @@ spec:
         {{- end }}
       ports:
         - port: {{ ternary 6380 6379 .Values.tls.enabled }}
+        - port: {{ ternary 6382 6381 .Values.tls.enabled }}
     {{- end }}
     {{- with .Values.networkPolicy.extraIngress }}{{ toYaml . | nindent 4 }}{{ end }}
   egress:

@@ -15,7 +15,7 @@ spec:
   ports:
     - {name: bus, port: 16379, targetPort: bus}
     {{- range $port, $number := $ports }}
-    - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ $port }}}
+    - {name: {{ $port }}, port: {{ $number }}, targetPort: {{ ternary $number $port (hasPrefix "redis" $port) }}}
     {{- end }}
 ---
 # For clients: any pod that is ready.

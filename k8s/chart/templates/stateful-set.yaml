@@ -27,9 +27,6 @@ spec:
   template:
     metadata:
       labels: {{- merge (include "loomcache.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
-        {{- if $hasMaster }}
-        loomcache/master: "true"
-        {{- end }}
       annotations:
         # Other users or a new password restart the pods one by one.
         checksum/configuration: {{ toJson .Values.auth | sha256sum | quote }}
@@ -67,7 +64,7 @@ spec:
           {{- end }}
           ports:
             - {name: bus, containerPort: 16379}
-            {{- range $port, $number := include "loomcache.clientPorts" . | fromYaml }}
+            {{- range $port, $number := include "loomcache.podPorts" . | fromYaml }}
             - {name: {{ $port }}, containerPort: {{ $number }}}
             {{- end }}
           env:
@@ -124,6 +121,7 @@ spec:
           {{- include "loomcache.containerSecurity" . | nindent 10 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/loomcache}
+            - {name: pod, mountPath: /etc/loomcache/pod, readOnly: true}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/loomcache/tls, readOnly: true}
             {{- end }}
@@ -133,8 +131,12 @@ spec:
             {{- if $hasMaster }}
             - {name: token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
-      {{- if or $users $hasMaster .Values.tls.enabled (not .Values.persistence.enabled) }}
       volumes:
+        - name: pod
+          downwardAPI:
+            items:
+              - path: memory-limit
+                resourceFieldRef: {containerName: loomcache, resource: limits.memory, divisor: "1"}
         {{- if $hasMaster }}
         - name: token
           projected:
@@ -154,7 +156,6 @@ spec:
         - name: users
           secret: {secretName: {{ quote $users }}, defaultMode: 0440}
         {{- end }}
-      {{- end }}
   {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
     - metadata:

@@ -16,3 +16,4 @@ spec:
             cidr: 192.0.2.0/24
       ports:
         - port: 6379
+        - port: 6381

@@ -7,12 +7,14 @@ resources:
   - role.yaml
   - pod-names.yaml
   - network-policy.yaml
+components:
+  - ../master-port
 configurations:
   - names.yaml
 configMapGenerator:
   - name: loomcache
     behavior: merge
     literals:
-      - LOOMCACHE_POD_LABELS_MASTER=yes
+      - LOOMCACHE_MASTER_SERVICE=loomcache-master
 patches:
   - path: stateful-set.yaml

@@ -1,4 +1,5 @@
-# The master labels the pods of its cluster. For more pods, add their names here and in pod-names.yaml.
+# The pods narrow the Service to the master while it is ready. For more pods, add their names here and
+# in pod-names.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -7,8 +8,12 @@ metadata:
     app.kubernetes.io/name: loomcache
 rules:
   - apiGroups: [""]
+    resources: [services]
+    verbs: [get, patch]
+    resourceNames: [loomcache-master]
+  - apiGroups: [""]
     resources: [pods]
-    verbs: [patch]
+    verbs: [get]
     resourceNames:
       - loomcache-0
       - loomcache-1

@@ -7,9 +7,9 @@ metadata:
     app.kubernetes.io/component: master
 spec:
   type: ClusterIP
+  # The pods add the name of the master's pod. Until they do, the Service leads to all of them.
   selector:
     app.kubernetes.io/name: loomcache
-    loomcache/master: "true"
   ports:
     - name: redis
       port: 6379

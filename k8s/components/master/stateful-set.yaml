@@ -4,10 +4,6 @@ metadata:
   name: loomcache
 spec:
   template:
-    metadata:
-      labels:
-        # The master sets "false" on the other pods. If it cannot, the Service leads to all of them.
-        loomcache/master: "true"
     spec:
       containers:
         - name: loomcache

@@ -21,7 +21,12 @@ configMapGenerator:
       - SENTINEL_TLS=yes
 patches:
   - path: stateful-set.yaml
+  - path: master-port.yaml
+    target:
+      kind: StatefulSet
+      annotationSelector: loomcache/master-port
+  - path: headless-service.yaml
   - path: services.yaml
     target:
       kind: Service
-      name: loomcache(-headless|-master)?
+      name: loomcache(-master)?

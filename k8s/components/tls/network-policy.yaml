@@ -22,3 +22,4 @@ spec:
                 values: ["true"]
       ports:
         - port: 6380
+        - port: 6382

@@ -6,6 +6,8 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../base
+components:
+  - ../../components/master-port
 configMapGenerator:
   - name: loomcache
     behavior: merge

@@ -7,6 +7,8 @@ kind: Kustomization
 resources:
   - ../ha
   - network-policy.yaml
+components:
+  - ../../components/master-port
 configMapGenerator:
   - name: loomcache
     behavior: merge

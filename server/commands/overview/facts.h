@@ -91,6 +91,7 @@ struct NodeFacts {
   std::vector<std::string> common_settings;  // The values of kCommonSettings.
   bool lacks_password = false;
   uint64_t time_ms = 0;
+  bool master_service_failing = false;
 
   static auto Fields(auto& self) {
     return std::tie(
@@ -101,7 +102,7 @@ struct NodeFacts {
         self.certificate_expires_s, self.replicas, self.memory_limit_bytes, self.why_unready,
         self.tasks, self.data_does_not_fit, base::kMayEnd, self.unreadable_keys, self.tiering,
         self.tiering_limit_bytes, self.hits, self.misses, self.disk_hits, self.common_settings,
-        self.lacks_password, self.time_ms);
+        self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing);
   }
 };
 

@@ -80,6 +80,8 @@ std::string ReplicationSection(const InfoParts& parts) {
   const std::string_view id = status.link ? status.link->id : status.id;
   const bool promoted = !status.previous_id.empty();
   const bool streams = !status.id.empty();
+  if (!parts.caller.settings().master_service.empty())
+    section.Add("master_service_status", parts.node.master_service_failing ? "err" : "ok");
   section.Add("master_failover_state", "no-failover");
   if (!shows_raft) section.Add("master_replid", id.empty() ? parts.node.id : id);
   section.Add("master_replid2", promoted ? status.previous_id : std::string(40, '0'));

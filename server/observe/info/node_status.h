@@ -47,6 +47,7 @@ struct NodeSummary {
   int64_t started_s = 0;
   int64_t uptime_s = 0;
   int64_t certificate_expires_s = 0;  // 0 without TLS.
+  bool master_service_failing = false;
   SaveStatus saves;
   RegistryStatus registry;
 };

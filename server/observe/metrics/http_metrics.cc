@@ -361,6 +361,8 @@ std::string HttpServer::MetricsText(const Reports& reports) {
               static_cast<double>(expires_s));
   }
   if (!settings.cluster_enabled) return out.text();
+  out.Gauge("master_service_failing", "1 while this node cannot keep master-service on the master.",
+            node.master_service_failing ? 1 : 0);
   out.Gauge("cluster_member", "1 once this node is a member of its cluster.", facts.member ? 1 : 0);
   out.Gauge("cluster_nodes", "Members of the cluster.", static_cast<double>(facts.expected_count));
   out.Gauge("cluster_nodes_connected", "Those of them that are here, this one included.",

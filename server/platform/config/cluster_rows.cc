@@ -180,8 +180,9 @@ std::vector<Setting> DiscoveryRows() {
       {"pod-namespace", When::kAtStart, "", TextKind{&Settings::pod_namespace},
        "With `discovery dns`, the namespace in the announced host name. If empty, "
        "`POD_NAMESPACE`."},
-      {"pod-labels-master", When::kAtStart, "no", BoolKind{&Settings::pod_labels_master},
-       "The master of one Redis keeps the label `loomcache/master` of its cluster's pods current."},
+      {"master-service", When::kAtStart, "", TextKind{&Settings::master_service},
+       "A Service of Kubernetes, which the pods of one Redis narrow to the master's pod. Empty "
+       "means none. Needs `discovery dns`."},
       {"cluster-announce-ip", When::kAtStartHere, "", TextKind{&Settings::cluster_announce_ip},
        "Address given to clients and peers, instead of the one that peers see."},
       {"cluster-announce-hostname", When::kAtStartHere, "",

@@ -144,6 +144,19 @@ std::string FaultOfDiscovery(const Settings& settings, bool knows_cluster) {
          "'cluster-join' or 'cluster-allow-join yes'";
 }
 
+std::string FaultOfMasterService(const Settings& settings) {
+  if (settings.master_service.empty()) return {};
+  if (!settings.one_redis() || settings.discovery != DiscoveryKind::kDns)
+    return "'master-service' needs 'cluster-view one-redis' and 'discovery dns'";
+  // Both become parts of a URL.
+  for (const std::string& name : {settings.master_service, settings.pod_namespace}) {
+    if (name.empty() ||
+        name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos)
+      return "'master-service' and 'pod-namespace' must be names of Kubernetes";
+  }
+  return {};
+}
+
 // HTTP features without an HTTP port would silently do nothing.
 std::string FaultOfHttp(const Settings& settings) {
   if (settings.http_port != 0) return {};
@@ -166,9 +179,9 @@ std::string FaultOfSecret(const Settings& settings) {
 }
 
 std::string FaultOfSettings(const Settings& settings) {
-  for (const auto check :
-       {settings.cluster_enabled ? FaultOfCluster : FaultOfSingleServer, FaultOfRedisClusterPort,
-        FaultOfSentinel, FaultOfPorts, FaultOfHttp, FaultOfZone, FaultOfSecret, FaultOfFileNames}) {
+  for (const auto check : {settings.cluster_enabled ? FaultOfCluster : FaultOfSingleServer,
+                           FaultOfRedisClusterPort, FaultOfSentinel, FaultOfPorts, FaultOfHttp,
+                           FaultOfZone, FaultOfSecret, FaultOfFileNames, FaultOfMasterService}) {
     if (std::string fault = check(settings); !fault.empty()) return fault;
   }
   return {};

@@ -278,7 +278,7 @@ struct Settings {
   std::vector<std::string> discovery_dns_servers;  // "address:port"; empty: the system's.
   std::string pod_name;                            // Empty: not a pod, or unknown.
   std::string pod_namespace;
-  bool pod_labels_master = false;
+  std::string master_service;    // Empty: none.
   int64_t bootstrap_expect = 0;  // Never 0 in a cluster: the number of seeds unless set.
   int64_t partitions = 0;
   bool partitions_auto = false;  // The cluster chooses their number.

@@ -191,19 +191,6 @@ std::unique_ptr<TlsSession> TlsContext::DialPeer() const {
                                       TlsSession::Verify::kRequired);
 }
 
-std::unique_ptr<TlsSession> TlsContext::DialHost(const std::string& host, const char* authorities) {
-  const Context context(SSL_CTX_new(TLS_client_method()));
-  if (!context) return nullptr;
-  X509_VERIFY_PARAM* const expected = SSL_CTX_get0_param(context.get());
-  const bool is_set_up = SSL_CTX_load_verify_locations(context.get(), authorities, nullptr) == 1 &&
-                         (X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) == 1 ||
-                          X509_VERIFY_PARAM_set1_host(expected, host.data(), host.size()) == 1);
-  ERR_clear_error();
-  if (!is_set_up) return nullptr;
-  return std::make_unique<TlsSession>(*context, TlsSession::Role::kClient,
-                                      TlsSession::Verify::kRequired);
-}
-
 std::string TlsContext::Fingerprint(const Settings& settings) {
   std::string text;
   for (const std::string* path :

@@ -23,8 +23,6 @@ class TlsContext {
   // cluster bus.
   std::unique_ptr<TlsSession> AcceptPeer() const;
   std::unique_ptr<TlsSession> DialPeer() const;
-  // For a server that is no node. Returns null if the authorities' file cannot be read.
-  static std::unique_ptr<TlsSession> DialHost(const std::string& host, const char* authorities);
 
   // The earliest expiry of this node's certificates, in Unix time.
   int64_t expires_s() const { return expires_s_; }

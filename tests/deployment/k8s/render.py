@@ -92,12 +92,10 @@ class _Renderer:
                 self.set_image(container, image)
         for name in spec.get("configurations", ()):
             for reference in load(read(folder, name))[0].get("nameReference", ()):
-                if reference["kind"] == "Pod":  # named_places has this field.
-                    assert reference["fieldSpecs"] == [{"kind": "Role", "path": "rules/resourceNames"}], reference
-                    continue
-                assert reference["kind"] == "Service", reference
-                self.service_fields += [(field["kind"], field["path"])
-                                        for field in reference["fieldSpecs"]]
+                fields = [(field["kind"], field["path"]) for field in reference["fieldSpecs"]
+                          if field != {"kind": "Role", "path": "rules/resourceNames"}]  # named_places has this one.
+                assert reference["kind"] == "Service" or not fields, reference
+                self.service_fields += fields
         for labels in spec.get("labels", ()):
             assert labels.get("includeSelectors"), "only labels for selectors are handled"
             for thing in things:
@@ -111,9 +109,10 @@ class _Renderer:
             raise ValueError(f"{folder}: only patches by path are handled")
         for change in load(read(folder, patch["path"])):
             if wanted := patch.get("target"):
-                assert set(wanted) == {"kind", "name"}, wanted
+                assert set(wanted) in ({"kind", "name"}, {"kind", "annotationSelector"}), wanted
                 targets = [thing for thing in things if thing["kind"] == wanted["kind"]
-                           and re.fullmatch(wanted["name"], thing["metadata"]["name"])]
+                           and (re.fullmatch(wanted["name"], thing["metadata"]["name"]) if "name" in wanted
+                                else wanted["annotationSelector"] in thing["metadata"].get("annotations", ()))]
             else:
                 targets = [self.find(things, identity(change))]
             del change["metadata"]["name"]
@@ -237,8 +236,9 @@ def named_places(things):
         if "serviceName" in thing.get("spec", {}):
             yield "Service", thing["spec"], "serviceName"
         if thing["kind"] == "Role":
-            for names in (rule["resourceNames"] for rule in thing["rules"]):
-                yield from (("Pod", names, index) for index in range(len(names)))
+            for rule in thing["rules"]:
+                kind, names = {"pods": "Pod", "services": "Service"}[rule["resources"][0]], rule["resourceNames"]
+                yield from ((kind, names, index) for index in range(len(names)))
         if thing["kind"] == "RoleBinding":
             yield from ((place["kind"], place, "name") for place in (thing["roleRef"], *thing["subjects"]))
         if thing["kind"] == "Ingress":

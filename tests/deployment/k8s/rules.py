@@ -14,6 +14,7 @@ EXTERNAL_SECRETS = {"loomcache-password": {"password"}, "loomcache-users": {"use
 PROBE_PATHS = {"livenessProbe": "/livez", "startupProbe": "/livez", "readinessProbe": "/readyz?dns=required"}
 SHUTDOWN_SECONDS = 25  # What the server may take after SIGTERM, with a margin.
 PREFIX = "LOOMCACHE_"
+MASTER_PORTS = {6379: 6381, 6380: 6382}  # Where the Services of one Redis lead.
 
 
 def known_settings():
@@ -74,9 +75,23 @@ class Manifests:
                     return name, key
         return None
 
+    def file_from_pod(self, path: str) -> str | None:
+        """The container's resource that the downward API writes there."""
+        volumes = {volume["name"]: volume for volume in self.pod.get("volumes", ())}
+        for mount in self.container["volumeMounts"]:
+            for item in volumes.get(mount["name"], {}).get("downwardAPI", {}).get("items", ()):
+                if f"{mount['mountPath']}/{item['path']}" == path:
+                    return item["resourceFieldRef"]["resource"]
+        return None
+
     def settings(self):
         return {name.removeprefix(PREFIX).lower().replace("_", "-"): value
                 for name, value in self.environment().items() if name.startswith(PREFIX)}
+
+    def is_one_redis(self) -> bool:
+        given = self.settings()
+        is_implied = "cluster-standalone" in given or "cluster-allow-join" in given
+        return given.get("cluster-view", "one-redis" if is_implied else "") == "one-redis"
 
 
 def faults(things, definitions, dockerfile):
@@ -159,8 +174,11 @@ def anti_affinity_terms(m):
 def services(m):
     for service in m.of_kind("Service"):
         name = service["metadata"]["name"]
+        is_moved = m.is_one_redis() and service["spec"].get("clusterIP") != "None"
         for port in service["spec"]["ports"]:
-            if m.ports.get(port.get("targetPort")) != port["port"]:
+            expected = MASTER_PORTS.get(port["port"], port["port"]) if is_moved else port["port"]
+            target = port.get("targetPort")
+            if m.ports.get(target, target) != expected or expected not in m.ports.values():
                 yield f"Service {name}: port {port['name']} is not the container's"
     headless = m.named("Service", m.stateful_set["spec"]["serviceName"])
     if headless is None:
@@ -193,6 +211,8 @@ def volumes(m):
     mounted = {mount["name"] for mount in m.container["volumeMounts"]}
     if there != mounted:
         yield f"volumes {sorted(there)} are not what is mounted: {sorted(mounted)}"
+    if m.file_from_pod("/etc/loomcache/pod/memory-limit") != "limits.memory":
+        yield "the server is not told the memory limit, so that it cannot shrink in place"
     for name, path in m.settings().items():
         if name.startswith("tls-") and name.endswith("-file") and m.secret_at(path) is None:
             yield f"{name}: no Secret has a file {path}"
@@ -214,11 +234,17 @@ def settings(m):
     given = m.settings()
     for name in sorted(set(given) - known_settings()):
         yield f"{name} is no setting of the server"
-    for name, port in (("port", "redis"), ("cluster-port", "bus"), ("http-port", "http"),
-                       ("tls-port", "redis-tls"), ("sentinel-port", "sentinel")):
+    own = "node" if m.is_one_redis() else "redis"
+    for name, port in (("port", own), ("cluster-port", "bus"), ("http-port", "http"), ("tls-port", own + "-tls"),
+                       ("sentinel-port", "sentinel"), ("master-port", "redis"), ("tls-master-port", "redis-tls")):
         value = given.get(name, "6379" if name == "port" else None)
         if value is not None and value != str(m.ports.get(port)):
             yield f"{name} is {value}, and the container's port {port} is {m.ports.get(port)}"
+    for name, port in (("master-port", "redis"), ("tls-master-port", "redis-tls")):
+        if m.is_one_redis() and port in m.ports and name not in given:
+            yield f"{name} is not set, so that the Services lead to a closed port"
+    if "master-service" in given and m.named("Service", given["master-service"]) is None:
+        yield "master-service names no Service"
     if "tls-port" in given and "sentinel-port" in given and given.get("sentinel-tls") != "yes":
         yield "the Sentinel port sends clients to the port without TLS"
     if "http-port" not in given:
@@ -271,15 +297,16 @@ def security(m):
     for account in m.of_kind("ServiceAccount"):
         if account.get("automountServiceAccountToken") is not False:
             yield "the ServiceAccount's token is mounted"
-    local = () if "loomcache/master" in m.labels else ("Role", "RoleBinding")
+    local = () if "master-service" in m.settings() else ("Role", "RoleBinding")
     for kind in (*local, "ClusterRole", "ClusterRoleBinding"):
         if m.of_kind(kind):
             yield f"there is a {kind}: the ServiceAccount is to have no rights"
     own_pod = re.compile(m.stateful_set["metadata"]["name"] + r"-\d+")
     for rule in (rule for role in m.of_kind("Role") for rule in role.get("rules", ())):
-        is_own = all(map(own_pod.fullmatch, rule.get("resourceNames") or ["any"]))
-        if (rule["resources"], rule["verbs"], is_own) != (["pods"], ["patch"], True):
-            yield "a Role allows more than to patch the cluster's own pods"
+        names = rule.get("resourceNames") or ["any"]
+        reads_pods = (rule["resources"], rule["verbs"]) == (["pods"], ["get"]) and all(map(own_pod.fullmatch, names))
+        if not reads_pods and (rule["resources"], names) != (["services"], [m.settings().get("master-service")]):
+            yield "a Role allows more than to read the cluster's own pods, and to change the master's Service"
 
 
 def network(m):
@@ -291,7 +318,7 @@ def network(m):
         for rule in spec.get("ingress", ()):
             for port in rule["ports"]:
                 within.add(port["port"])
-                if port["port"] not in m.ports.values():
+                if port["port"] not in (*m.ports.values(), *map(MASTER_PORTS.get, m.ports.values())):
                     yield f"NetworkPolicy: lets {port['port']} in, which is no port of the container"
         for rule in spec.get("egress", ()):
             for port in rule["ports"]:

@@ -72,6 +72,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("MemoryFull", {"loomcache_memory_max_bytes": "100x60"}),
     ("MemoryFull", {"loomcache_memory_data_max_bytes": "100x60"}),
     ("TooManyClients", {"loomcache_clients_connected": "95x60"}),
+    ("MasterServiceFailing", {"loomcache_master_service_failing": "0x40 1x20"}),
+    ("", {"loomcache_master_service_failing": "0x55 1x5"}),
     ("CertificateExpiring", {"loomcache_tls_certificate_expiry_timestamp_seconds": "90000x60"}),
 ]
 

@@ -159,6 +159,14 @@ class Chart(unittest.TestCase):
         for tag, expected in ("", "0"), ("0.3.0", "1536mb"):
             self.assertEqual(rules.Manifests(helm.template({"image": {"tag": tag}})).settings()["maxmemory"], expected)
 
+    def test_the_services_of_one_redis_lead_to_ports_that_the_image_opens(self) -> None:
+        cases: list[tuple[Thing, dict[str, int]]] = [
+            ({}, {"redis": 6381}), ({"tls": TLS}, {"redis": 6381, "redis-tls": 6382}),
+            ({"tls": TLS | {"only": True}}, {"redis-tls": 6382}), ({"image": {"tag": "0.4.0"}}, {"redis": 6379})]
+        for values, expected in cases:
+            ports = rules.Manifests(helm.template(values)).ports
+            self.assertEqual({name: port for name, port in ports.items() if name.startswith("redis")}, expected)
+
     def test_settings_keep_their_text(self) -> None:
         given = {"maxmemory": 1500000000, "activedefrag": False, "save": "", "report-prefixes": 'a: "b" {{c}}'}
         settings = rules.Manifests(helm.template({"settings": given})).settings()
@@ -194,7 +202,7 @@ class Chart(unittest.TestCase):
         self.check(temporary)
         (claim,) = rules.Manifests(claimed).stateful_set["spec"]["volumeClaimTemplates"]
         self.assertEqual(claim["spec"]["resources"]["requests"], {"storage": "10Gi"})
-        self.assertEqual([each for each in rules.Manifests(temporary).pod["volumes"] if each["name"] != "token"],
+        self.assertEqual([each for each in rules.Manifests(temporary).pod["volumes"] if each["name"] == "data"],
                          [{"name": "data", "emptyDir": {"sizeLimit": "10Gi"}}])
 
     def test_threads_are_automatic_unless_they_are_set_or_the_installation_is_older(self) -> None:

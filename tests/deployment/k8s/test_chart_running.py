@@ -21,6 +21,7 @@ from loomtools import own_network
 from loomtools.ports import free_ports
 from loomtools.resp import Connection, ReplyError
 from loomtools.wait import wait_until
+from mock_api import MockApi
 from test_chart import TLS, upgraded_from
 from test_server import PASSWORD, Certificates, Dns, Pod
 
@@ -52,9 +53,11 @@ class Release(unittest.TestCase):
         self.addCleanup(self.certificates.directory.cleanup)
         dns = Dns(manifests.named("Service", "loomcache-headless"), addresses)
         self.addCleanup(dns.close)
+        api = MockApi(addresses)
+        self.addCleanup(api.close)
         self.pods = [self.enterContext(Pod.of_several(manifests, image.Dockerfile(), self.certificates, number,
-                                                      address, dns))
-                     for number, address in enumerate(addresses.values())]
+                                                      address, dns, api.prefix(name)))
+                     for number, (name, address) in enumerate(addresses.items())]
         for pod in self.pods:
             pod.await_status("/readyz", 200)
 
@@ -73,6 +76,10 @@ class Release(unittest.TestCase):
 
         environment = {each["name"]: local(each["value"]) if "value" in each
                        else self.secrets[each["valueFrom"]["secretKeyRef"]["key"]] for each in container["env"]}
+        host, port = environment["LOOMADMIN_ADDRESS"].split(":")
+        if host == "loomcache":  # The Service has a target port.
+            target = rules.Manifests(self.things).ports["redis" if port == "6379" else "redis-tls"]
+            environment["LOOMADMIN_ADDRESS"] = f"{host}:{target}"
         arguments = map(local, other_args or container["args"])
         return subprocess.run([*WITH_HOSTS, str(self.folder / "hosts"), ADMIN, *arguments], capture_output=True,
                               env={**image.Dockerfile().environment, **environment, "PATH": "/usr/bin:/bin"},

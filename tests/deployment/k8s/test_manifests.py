@@ -84,7 +84,8 @@ class Overlays(unittest.TestCase):
         name = "second-loomcache"
         for field in ("ports", "ipFamilyPolicy"):
             self.assertEqual(things["Service", f"{name}-master"]["spec"][field], things["Service", name]["spec"][field])
-        self.assertEqual(things["Role", name]["rules"][0]["resourceNames"], [f"{name}-{i}" for i in range(19)])
+        self.assertEqual([rule["resourceNames"] for rule in things["Role", name]["rules"]],
+                         [[f"{name}-master"], [f"{name}-{i}" for i in range(19)]])
         binding = things["RoleBinding", name]
         self.assertEqual((binding["roleRef"]["name"], binding["subjects"][0]["name"]), (name, name))
 
@@ -106,6 +107,7 @@ class Overlays(unittest.TestCase):
     def test_every_component_and_example_is_checked(self) -> None:
         checked = "".join(render.read(folder, "kustomization.yaml") for name, folder in FOLDERS.items()
                           if name.startswith(("everything", "one-redis")))
+        checked += render.read(FOLDERS["growing"], "kustomization.yaml")
         for folder in [*Path(image.ROOT).glob("k8s/components/*"), *Path(image.ROOT).glob("k8s/examples/*")]:
             self.assertIn(f"/{folder.parent.name}/{folder.name}\n", checked)
 

@@ -98,17 +98,17 @@ class Pod:
                     **certificates.settings(manifests)}, manifests)
 
     @classmethod
-    def of_several(cls, manifests, dockerfile, certificates, number, address, dns):
+    def of_several(cls, manifests, dockerfile, certificates, number, address, dns, prefix=()):
         pod = cls.__new__(cls)
-        pod.host, pod.port, pod.http_port = address, manifests.ports["redis"], manifests.ports["http"]
+        pod.host, pod.port, pod.http_port = address, 6379, manifests.ports["http"]
         pod.start({**dockerfile.environment, **manifests.environment(f"loomcache-{number}", NAMESPACE)},
                   {"bind": address, "http-bind": address, "cluster-announce-ip": address,
                    "discovery-dns-servers": f"127.0.0.1:{dns.port}", "discovery-dns-domain": DOMAIN,
                    "election-timeout-ms": 3000,  # A busy machine stalls a pod for longer than the default.
-                   **certificates.settings(manifests)}, manifests)
+                   **certificates.settings(manifests)}, manifests, prefix)
         return pod
 
-    def start(self, environment, settings, manifests):
+    def start(self, environment, settings, manifests, prefix=()):
         self.directory = tempfile.TemporaryDirectory(prefix="loomcache-k8s-")
         settings["dir"] = self.directory.name
         arguments = [str(word) for name, value in settings.items() for word in ("--" + name, value)]
@@ -119,7 +119,7 @@ class Pod:
             Path(self.directory.name, "users.conf").write_text(users)
             arguments.insert(0, "users.conf")
         self.log = tempfile.TemporaryFile(mode="w+", encoding="utf-8")
-        self.process = subprocess.Popen([BINARY, *arguments], env=environment, stdout=self.log,
+        self.process = subprocess.Popen([*prefix, BINARY, *arguments], env=environment, stdout=self.log,
                                         stderr=subprocess.STDOUT, cwd=self.directory.name)
 
     def __enter__(self):

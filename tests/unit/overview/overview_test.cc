@@ -101,6 +101,8 @@ TEST_CASE("overview: each trouble that a node reports has its finding") {
   CHECK(codes_after([](NodeFacts& n) { n.oldest_lock_ms = 60'000; }) == "transaction-stuck");
   CHECK(codes_after([](NodeFacts& n) { n.disk_bytes = 100; }) == "disk-filling");
   CHECK(codes_after([](NodeFacts& n) { n.clients = n.clients_max = 99; }) == "too-many-clients");
+  CHECK(codes_after([](NodeFacts& n) { n.master_service_failing = true; }) ==
+        "master-service-failing");
   CHECK(codes_after([](NodeFacts& n) { n.certificate_expires_s = 1; }) == "certificate-expiring");
   CHECK(codes_after([](NodeFacts& n) { n.master_link_down = true; }) == "master-link-down");
   CHECK(codes_after([](NodeFacts& n) { n.replicas[0].applied = 1; }) == "replica-behind");

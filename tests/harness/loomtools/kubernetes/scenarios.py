@@ -206,16 +206,22 @@ def use_master(site: Site) -> None:
     site.host = site.host.replace("loomcache", "loomcache-master", 1)
 
 
-def role(service: Service) -> bytes:
-    with contextlib.closing(Client(service)) as client:
-        return bytes(client.call("ROLE")[0])
+def role(service: Service, host: str) -> bytes:
+    with contextlib.closing(service.connect(host)) as connection:
+        return bytes(connection.call("ROLE")[0])
+
+
+def true_role(site: Site, pod: str) -> bytes:
+    return role(site.service(), site.get(f"pods/{pod}")["status"]["podIP"])
 
 
 def await_master(site: Site) -> str:
-    service = site.service()
-    await_that(lambda: {role(service) for _ in range(10)} == {b"master"}, "the Service leads only to the master")
-    (pod,) = site.get("pods?labelSelector=loomcache/master=true")["items"]
-    return str(pod["metadata"]["name"])
+    def selected() -> str:
+        selector = site.get("services/loomcache-master")["spec"]["selector"]
+        return str(selector.get("statefulset.kubernetes.io/pod-name", ""))
+
+    await_that(lambda: (pod := selected()) and true_role(site, pod) == b"master", "the Service leads to the master")
+    return selected()
 
 
 def master(site: Site) -> None:
@@ -230,9 +236,28 @@ def master(site: Site) -> None:
         site.kill(victim)
     victim = await_master(site)
     site.kubectl("delete rolebinding loomcache")
-    with site.step("delete the master while the API refuses the pods", 3, Allow.ERRORS):
-        site.kubectl(f"delete pod {victim}")
+    with site.step("delete the master while the API refuses the pods", allow=Allow.ERRORS):
+        site.delete(f"pods --selector statefulset.kubernetes.io/pod-name={victim}")
+        site.kubectl("rollout status statefulset loomcache")
+        service = site.service()
+        await_that(lambda: role(service, service.host) == b"master", "the Service leads to the new pod")
     assert "API answers 403" in site.kubectl("logs --selector app.kubernetes.io/name --tail 100")
+    assert "cannot keep Kubernetes' Service" in site.admin("check", succeeds=False)
+    with site.step("give the rights back", 3):
+        site.upgrade("replicas=3")
+    await_master(site)
+
+
+def resize(site: Site) -> None:
+    site.install("profile=cache", "resources.limits.memory=512Mi")
+    site.settle(1)
+    site.run("redis-benchmark", "-h", site.host, "-a", site.service().password, "-q", "-t", "set", "-d", "10000",
+             "-n", "60000", "-r", "100000000")
+    patch = {"spec": {"containers": [{"name": "loomcache", "resources": {"limits": {"memory": "256Mi"}}}]}}
+    site.kubectl(f"patch pod loomcache-0 --subresource resize --patch '{json.dumps(patch)}'")
+    await_that(lambda: site.get("pods/loomcache-0")["status"]["containerStatuses"][0]["resources"]["limits"]["memory"]
+               == "256Mi", "the full cache has shrunk in place")
+    site.settle(1)
 
 
 def template_twice(site: Site) -> None:
@@ -284,12 +309,13 @@ def kill_master(site: Site) -> None:
 
 
 def fail_over_without_api(site: Site) -> None:
-    await_master(site)
+    address = site.get(f"pods/{await_master(site)}")["status"]["podIP"]
     service = site.service()
     with (site.step("change the master while the API is down", 3, Allow.RECONNECTS), site.cluster.frozen_api(),
           site.ledger.writing(service, reconnects=True) as new, contextlib.closing(Client(service)) as client):
         client.call("SENTINEL", "FAILOVER", "mymaster")
-        await_that(lambda: role(service) == b"slave", "the labelled pod is a follower")
+        await_that(lambda: role(service, address) == b"slave", "the selected pod is a follower")
+        assert role(service, service.host) == b"master"
         time.sleep(15)  # Clients write while the new master's requests to the API time out.
     report = site.fail if new.errors or not new.gaps else site.say
     report(f"new connections: {new}")
@@ -360,6 +386,7 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
     "mishaps": mishaps,
     "mistaken-upgrades": mistaken_upgrades,
     "new-password": new_password,
+    "resize": resize,
     "template-twice": template_twice,
     "tls-only": tls_only,
     **{f"store-to-cache-{pods}": partial(store_to_cache, pods) for pods in (1, 3)},
