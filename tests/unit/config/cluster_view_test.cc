@@ -91,6 +91,17 @@ TEST_CASE("cluster view: a rewritten file does not contradict itself") {
   std::filesystem::remove(path);
 }
 
+TEST_CASE("cluster view: master-service needs pods of one Redis, and names that fit into a URL") {
+  const std::string pods =
+      "--cluster-enabled yes --discovery dns --discovery-dns-service nodes "
+      "--bootstrap-expect 3 --pod-namespace cache --master-service ";
+  CHECK(FaultOf(pods + "a-master --cluster-view one-redis").empty());
+  CHECK(FaultOf(pods + "a-master") ==
+        "'master-service' needs 'cluster-view one-redis' and 'discovery dns'");
+  CHECK(FaultOf(pods + "../pods --cluster-view one-redis") ==
+        "'master-service' and 'pod-namespace' must be names of Kubernetes");
+}
+
 TEST_CASE("cluster view: the port that shows Redis Cluster is checked") {
   const std::string one = "--cluster-view one-redis ";
   CHECK(FaultOf(one + "--redis-cluster-port 7000 --redis-cluster-announce-port 7001").empty());

@@ -164,10 +164,11 @@ TEST_CASE("overview: a removed node does not speak for the cluster") {
 TEST_CASE("overview: a report that is cut is refused") {
   const std::string packed = Pack(Trio().reports[1]);
   CHECK(Pack(Unpack<NodeFacts>(packed).value_or(NodeFacts())) == packed);
-  // That of 0.3.0 ends before the nine newest facts, which take a byte each.
-  const size_t older_size = packed.size() - 9;
-  for (size_t size = 0; size < packed.size(); ++size)
-    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (size == older_size));
+  // Those of 0.4.0 and 0.3.0 end before the last one and ten facts, which take a byte each.
+  for (size_t size = 0; size < packed.size(); ++size) {
+    const size_t missing = packed.size() - size;
+    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (missing == 1 || missing == 10));
+  }
 }
 
 TEST_CASE("overview: a task is stuck after 30 seconds without progress, and until it advances") {
