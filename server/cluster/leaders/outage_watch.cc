@@ -75,7 +75,9 @@ std::string OutageWatch::DescribeUnformed() const {
   }
   if (settings_.bootstrap_expect == 0) return "no member of a cluster answers on its cluster-port";
   return "the cluster is not formed: " + std::to_string(present) + " of the " +
-         std::to_string(settings_.bootstrap_expect) + " nodes of bootstrap-expect are here";
+         std::to_string(settings_.bootstrap_expect) +
+         " nodes of bootstrap-expect are here; this node's cluster-port is " +
+         std::to_string(settings_.cluster_port);
 }
 
 std::string OutageWatch::DescribeLeaderless() const {

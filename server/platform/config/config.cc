@@ -305,6 +305,8 @@ void Config::SettleCluster() {
   if (settings_.cluster_port == 0) {
     const int64_t base = settings_.port != 0 ? settings_.port : settings_.tls_port;
     settings_.cluster_port = base + kClusterPortOffset;
+    if (std::string warning = WarningOfSeeds(settings_); !warning.empty())
+      warnings_.push_back(std::move(warning));
   }
   if (settings_.bootstrap_expect == 0) {
     settings_.bootstrap_expect = static_cast<int64_t>(settings_.seeds.size());

@@ -157,6 +157,17 @@ std::string FaultOfMasterService(const Settings& settings) {
   return {};
 }
 
+std::string WarningOfSeeds(const Settings& settings) {
+  const std::string port = std::to_string(settings.cluster_port);
+  const auto has_port = [&port](const std::string& seed) { return seed.ends_with(":" + port); };
+  if (settings.seeds.empty() || settings.cluster_announce_bus_port != 0 ||
+      std::ranges::any_of(settings.seeds, has_port))
+    return {};
+  return "no seed has the port " + port + ", on which this node listens for other nodes ('" +
+         (settings.port != 0 ? "port" : "tls-port") +
+         "' + 10000): set 'cluster-port' if 'seeds' should name this node";
+}
+
 // HTTP features without an HTTP port would silently do nothing.
 std::string FaultOfHttp(const Settings& settings) {
   if (settings.http_port != 0) return {};

@@ -264,6 +264,18 @@ TEST_CASE("config: a cluster node's settings must agree") {
   CHECK(Contains(LoadError({.arguments = {"--heartbeat-interval-ms", "300"}}), "at most half"));
 }
 
+TEST_CASE("config: a cluster port that was derived, and that no seed has, is named") {
+  const auto warnings = [](std::vector<std::string> arguments) {
+    arguments.insert(arguments.end(), {"--cluster-enabled", "yes", "--seeds", "a:16379,b:16379"});
+    return Loaded({.arguments = std::move(arguments)}).TakeWarnings();
+  };
+  CHECK(Contains(warnings({"--port", "0", "--tls-port", "6380"}).at(0), "port 16380"));
+  CHECK(Contains(warnings({"--port", "7000"}).at(0), "port 17000"));
+  CHECK(warnings({}).empty());
+  CHECK(warnings({"--port", "0", "--tls-port", "6380", "--cluster-port", "16379"}).empty());
+  CHECK(warnings({"--port", "7000", "--cluster-announce-bus-port", "16379"}).empty());
+}
+
 TEST_CASE("config: no two listeners are given one port") {
   const auto clash = [](std::vector<std::string> arguments) {
     return LoadError({.arguments = std::move(arguments)});

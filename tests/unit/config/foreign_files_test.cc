@@ -108,7 +108,7 @@ TEST_CASE("foreign files: a single server names the settings that only a cluster
   CHECK(AllWarnings(FromText(settings)) ==
         "'replication-factor', 'cluster-forward' have no effect: this is a single server, see "
         "cluster-enabled\n");
-  CHECK(AllWarnings(FromText(settings + "cluster-enabled yes\nseeds a:1,b:1,c:1\n")).empty());
+  CHECK(AllWarnings(FromText(settings + "cluster-enabled yes\nseeds a:16379,b:1,c:1\n")).empty());
 }
 
 TEST_CASE("foreign files: a setting without effect is named once, with the reason") {
