@@ -91,6 +91,7 @@ loom_test(healing.two_copies 600 ${heal} cache --copies 2 --faults kill --hold 0
 loom_test(replicated.threads 300 ${python} tests/system/replicated/test_threads.py ${server}
           $<TARGET_FILE:loomcache_failpoints>)
 loom_test(replicated.master_port 300 ${python} tests/system/replicated/test_master_port.py ${server})
+loom_test(replicated.moving 300 ${python} tests/system/replicated/test_moving.py ${server})
 loom_test(replicated.planned 600 ${python} tests/system/replicated/test_planned.py ${server})
 loom_test(nightly.planned 3600 ${python} tests/system/replicated/test_planned.py ${server} --full)
 loom_test(nightly.busy 3600 ${python} tests/system/replicated/test_busy.py ${server} --full)

@@ -164,6 +164,13 @@ struct ExpectedRole {
   ConnectionMap slots;        // In Redis Cluster.
 };
 
+// CLIENT MAINT_NOTIFICATIONS
+struct MovingState {
+  bool wanted = false;
+  bool sent = false;
+  int64_t due_id = 0;  // Unless 0, a notice with this id precedes the next reply.
+};
+
 // A client's names and latest activity, as CLIENT LIST shows them.
 struct ClientDetails {
   std::string name;
@@ -237,6 +244,7 @@ class Session {
   int resp_version = 2;
   ClientModes modes;
   ExpectedRole expects;
+  MovingState moving;
   Login login;
 
   std::unique_ptr<ReplicaState> replica;  // Null for ordinary clients.

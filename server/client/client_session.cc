@@ -9,6 +9,7 @@
 #include "server/client/user_checks.h"
 #include "server/client/wait.h"
 #include "server/client/watch.h"
+#include "server/commands/session/moving_notice.h"
 
 namespace server {
 namespace {
@@ -54,6 +55,8 @@ void ClientSession::Receive(std::string_view bytes) {
   if (keys.used_leader() && !status_.held() && !replies_.queue().waits() && pipeline_.bytes() == 0)
     keys.OnIdle();
 
+  if (moving.due_id != 0 && commands::TakesMovingNotice(*this)) [[unlikely]]
+    commands::PushMovingNotice(*this);
   timer_.OnRead(context_.state.monotonic_ns, info.received_bytes);
   pipeline_.Feed(bytes);
   RunCommands();

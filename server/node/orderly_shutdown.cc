@@ -5,6 +5,7 @@
 #include <csignal>
 #include <memory>
 
+#include "server/commands/session/moving_notice.h"
 #include "server/memory/replica/memory_shortage.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/logging/logging.h"
@@ -17,6 +18,8 @@ namespace {
 constexpr uint64_t kHandOverTimeoutMs = 3000;
 static_assert(kHandOverTimeoutMs >= WarmHandover::kWaitMsMax + 1000);
 constexpr uint64_t kWaitForFittestMs = 1000;  // The first part of kHandOverTimeoutMs.
+constexpr uint64_t kAskToMoveMs = 1000;  // A client that stays idle for so long gets no notice.
+constexpr uint64_t kMoveTimeoutMs = kAskToMoveMs + commands::kMovingSeconds * 1000;
 constexpr uint64_t kLastRepliesTimeoutMs = 2000;
 constexpr uint64_t kConcludeTimeoutMs = 15'000;
 constexpr uint64_t kQuietMs = 50;  // Longer than clients take to follow a MOVED.
@@ -106,6 +109,7 @@ void OrderlyShutdown::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
   if (stage_ == Stage::kSaving) Save();
   if (stage_ == Stage::kHandingOver) HandOver();
+  if (stage_ == Stage::kMoving) MoveClients();
   if (stage_ == Stage::kReplying) FinishReplies();
   if (stage_ == Stage::kClosing) CloseClients();
   if (stage_ == Stage::kConcluding) Conclude();
@@ -176,7 +180,21 @@ void OrderlyShutdown::HandOver() {
     return HandOverShard(shard, waits);
   };
   AskShards(is_dispensable, [this](bool all) {
-    if (all || stage_ms() >= kHandOverTimeoutMs) SyncLogs();
+    if (!all && stage_ms() < kHandOverTimeoutMs) return;
+    if (settings_.master_port == 0 && settings_.tls_master_port == 0) return SyncLogs();
+    Enter(Stage::kMoving);
+  });
+}
+
+// The ports stay open: a load balancer that still leads here must not make a client back off.
+void OrderlyShutdown::MoveClients() {
+  // A pool acts once on each id, so all connections get the same one, and the next stop another.
+  const int64_t id = stage_ms() < kAskToMoveMs ? static_cast<int64_t>(stage_began_ms_) : 0;
+  const auto is_done = [id](Shard& shard) {
+    return !HasRunningPeer(*shard.state().topology) || shard.clients().AskToMove(id);
+  };
+  AskShards(is_done, [this](bool all) {
+    if (all || stage_ms() >= kMoveTimeoutMs) SyncLogs();
   });
 }
 

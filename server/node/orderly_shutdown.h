@@ -1,5 +1,5 @@
-// Stops the node in stages: save if requested, hand over leaderships, sync the logs, send the last
-// replies, and conclude the replicas of a cache that stays warm.
+// Stops the node in stages: save if requested, hand over leaderships, ask clients to move, sync the
+// logs, send the last replies, and conclude the replicas of a cache that stays warm.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,7 @@ class OrderlyShutdown {
     kServing,
     kSaving,
     kHandingOver,
+    kMoving,
     kSyncing,
     kReplying,
     kClosing,
@@ -59,6 +60,7 @@ class OrderlyShutdown {
   void Notify(const std::string& error);
   void BeginHandOver();
   void HandOver();
+  void MoveClients();
   void SyncLogs();
   void FinishReplies();
   void CloseClients();

@@ -86,6 +86,8 @@ constexpr CommandDoc kServerDocs[] = {
      .history = "2.8.12 New: id; 5.0.0 New: TYPE; 6.0.0 New: user; 6.2.0 New: argv-mem, "
                 "tot-mem, laddr, redir, ID; 7.0.0 New: resp, multi-mem, rbs, rbp; 7.0.3 New: "
                 "ssub; 7.2.0 New: lib-name, lib-ver; 7.4.0 New: watch; 8.0.0 New: io-thread"},
+    {.name = "client|maint_notifications",
+     .arguments = "enabled(ON|OFF) [MOVING-ENDPOINT-TYPE=type]"},
     {.name = "client|no-evict", .arguments = "enabled(ON|OFF)"},
     {.name = "client|no-touch", .arguments = "enabled(ON|OFF)"},
     {.name = "client|pipeline-order", .arguments = "order(CONNECTION|PARTITION)"},

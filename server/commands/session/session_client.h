@@ -5,6 +5,7 @@
 
 #include "server/call/command.h"
 #include "server/commands/docs/help.h"
+#include "server/commands/session/moving_notice.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_tracking.h"
 
@@ -58,6 +59,9 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "2.4.0", "Closes the connections that match"},
     {"client|list", -2, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientList,
      "connection", "2.4.0", "Describes the connections, one a line"},
+    {"client|maint_notifications", -3, kClientFlags | kAllowBusy, {}, nullptr,
+     ClientMaintNotifications,
+     "connection", "7.0.0", "Asks for a notice to reconnect before this node stops"},
     {"client|no-evict", 3, kAdmin | kClientFlags, {}, nullptr, ClientNoEvict,
      "connection", "7.0.0", "Exempts this connection from maxmemory-clients"},
     {"client|no-touch", 3, kClientFlags | kPrepares, {}, nullptr, ClientNoTouch,

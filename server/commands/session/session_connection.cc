@@ -189,6 +189,7 @@ void Reset(SessionCall& call) {
   session.modes.readonly = false;
   session.modes.no_touch = false;
   session.modes.pipeline_order.reset();
+  session.moving = {};
   // CLIENT REPLY SKIP still concerns this command's own reply, as in Redis.
   if (session.modes.reply == ReplyMode::kOff) session.modes.reply = ReplyMode::kOn;
   call.reply.Simple("RESET");

@@ -12,6 +12,7 @@
 #include "server/call/client_id.h"
 #include "server/client/pushes.h"
 #include "server/commands/observing/secrets.h"
+#include "server/commands/session/moving_notice.h"
 #include "server/memory/shard/data_budget.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/peers/node_relay.h"
@@ -294,6 +295,20 @@ void Clients::EndDuePauses(uint64_t now_ms) {
 // A session that has another reason to wait pauses again.
 void Clients::ResumePaused() {
   ForEach([](ClientSession& session) { session.OnPauseEnded(); });
+}
+
+// Only a subscriber reads while it is idle. In a pool, an unread notice would hide that the
+// connection has been closed since, and the next command on it would fail.
+bool Clients::AskToMove(int64_t id) {
+  bool are_gone = true;
+  ForEach([&](ClientSession& session) {
+    if (!commands::TakesMovingNotice(session)) return;
+    if (!session.moving.sent) session.moving.due_id = id;
+    if (session.moving.due_id != 0 && session.subscriptions.any())
+      commands::PushMovingNotice(session);
+    are_gone = are_gone && !session.moving.sent && id == 0;
+  });
+  return are_gone;
 }
 
 bool Clients::OweReplies() const {

@@ -60,6 +60,9 @@ class Clients final : public SessionOwner, public ClientsApi {
   void PushToMonitors(std::string line, bool is_remote);  // On all shards.
 
   // For a shutdown.
+  // Asks the clients that take notices to reconnect. With the `id` 0, no further client is asked.
+  // Returns true once none of them is left.
+  bool AskToMove(int64_t id);
   bool OweReplies() const;
   // Closes the clients that have been silent for `silent_ms`. With `busy_too`, the others are
   // closed after their next reply. Returns true once none is left.
