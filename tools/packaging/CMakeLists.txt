@@ -5,6 +5,7 @@ install(TARGETS loomcache DESTINATION bin)
 install(TARGETS loomcache_inspect DESTINATION bin)
 install(PROGRAMS ${tools}/cluster DESTINATION bin RENAME loomcache-cluster)
 install(FILES ${tools}/helpers/loomcache.py ${tools}/helpers/loomcache.mjs DESTINATION share/loomcache/helpers)
+install(FILES ${tools}/haproxy.cfg DESTINATION share/loomcache)
 install(FILES ${PROJECT_SOURCE_DIR}/k8s/chart/files/alerts.yaml ${PROJECT_SOURCE_DIR}/k8s/chart/files/dashboard.json
         DESTINATION share/loomcache/monitoring)
 

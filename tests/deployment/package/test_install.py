@@ -62,6 +62,9 @@ class Installed(unittest.TestCase):
     def test_the_helpers_for_applications_are_installed(self) -> None:
         self.assertEqual(sorted(os.listdir(self.prefix / "share/loomcache/helpers")), ["loomcache.mjs", "loomcache.py"])
 
+    def test_the_example_for_haproxy_is_installed(self) -> None:
+        self.assertIn("GET /masterz", (self.prefix / "share/loomcache/haproxy.cfg").read_text())
+
     def test_the_alerts_and_the_dashboard_are_installed(self) -> None:
         folder = self.prefix / "share/loomcache/monitoring"
         self.assertIn("\ngroups:\n", (folder / "alerts.yaml").read_text())
