@@ -31,7 +31,7 @@ spec:
       # The Service loomcache would put LOOMCACHE_PORT=tcp://... into the environment, where the
       # server looks for its settings.
       enableServiceLinks: false
-      # Five seconds of preStop, up to six in which leaderships and clients move, a slow disk.
+      # Five seconds of preStop, up to nine in which leaderships and clients move, a slow disk.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
