@@ -10,6 +10,7 @@
 #include "storage/keyspace/value_builder.h"
 #include "storage/rdb/blobs.h"
 #include "storage/rdb/format.h"
+#include "storage/rdb/hash_templates.h"
 #include "storage/rdb/module_data.h"
 #include "storage/rdb/stream.h"
 #include "storage/rdb/whole_listpack.h"
@@ -58,6 +59,11 @@ std::optional<Type> TypeOf(ValueType type, uint16_t version) {
     case ValueType::kHashMetadata:
     case ValueType::kHashListpackEx:
     case ValueType::kHashOfValkey:
+      return Type::kHash;
+    case ValueType::kHashTemplateListpack:
+    case ValueType::kHashTemplateArray:
+      // RESTORE logs a payload of an old version as it is, for replicas that know only old types.
+      if (version < kVersionOfTemplates) return std::nullopt;
       return Type::kHash;
     case ValueType::kStreamListpacks:
     case ValueType::kStreamListpacks2:
@@ -253,6 +259,8 @@ bool Fill(Item& item, ValueType type, Reader& in, const FillOptions& options) {
       if (type == ValueType::kHashMetadata) return FillHashWithDeadlines(item.hash(), in, options);
       if (type == ValueType::kHashOfValkey) return FillHashOfValkey(item.hash(), in, options);
       if (type == ValueType::kHashListpackEx) return FillHashListpackEx(item.hash(), in, options);
+      if (type == ValueType::kHashTemplateListpack || type == ValueType::kHashTemplateArray)
+        return FillHashWithOwnTemplate(item.hash(), type, in, options.thresholds);
       return FillHash(item.hash(), elements, options);
     case Type::kSortedSet:
       return FillSortedSet(item.sorted_set(), type, in, options);

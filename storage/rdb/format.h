@@ -18,6 +18,7 @@ namespace storage::rdb {
 inline constexpr uint16_t kVersion = 10;             // Redis 7.0. Written by default.
 inline constexpr uint16_t kVersionOfDeadlines = 12;  // Redis 7.4. Written for field deadlines.
 inline constexpr uint16_t kVersionOfProducers = 13;  // Redis 8.6. Written for XADD IDMP.
+inline constexpr uint16_t kVersionOfTemplates = 15;  // Redis 8.10. Only read.
 // Versions from this one on are Valkey's, whose types from 22 on differ from Redis's. Readability
 // depends on the type and not on the version: newer versions still write the old types.
 inline constexpr uint16_t kFirstOfValkey = 80;
@@ -43,12 +44,14 @@ enum class ValueType : uint8_t {
   kListQuicklist2 = 18,  // Nodes are listpacks or plain long elements.
   kStreamListpacks2 = 19,
   kSetListpack = 20,
-  kStreamListpacks3 = 21,  // Consumers have two times.
-  kHashOfValkey = 22,      // Each field with its value and a deadline i64, -1 for none.
-  kHashMetadata = 24,      // Fields with deadlines: see encode.cc.
-  kHashListpackEx = 25,    // The same as a listpack of (field, value, deadline).
-  kStreamListpacks4 = 26,  // Adds the producers' deduplication state.
-  kStreamListpacks5 = 27,  // Pending entries may have no consumer.
+  kStreamListpacks3 = 21,      // Consumers have two times.
+  kHashOfValkey = 22,          // Each field with its value and a deadline i64, -1 for none.
+  kHashMetadata = 24,          // Fields with deadlines: see encode.cc.
+  kHashListpackEx = 25,        // The same as a listpack of (field, value, deadline).
+  kStreamListpacks4 = 26,      // Adds the producers' deduplication state.
+  kStreamListpacks5 = 27,      // Pending entries may have no consumer.
+  kHashTemplateListpack = 29,  // See hash_templates.h, like the next.
+  kHashTemplateArray = 31,
 };
 
 // Returns the lowest version that a reader needs for a type that we write.

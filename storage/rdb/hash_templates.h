@@ -3,6 +3,12 @@
 //   template:  id | fields: how many | names
 //   type 30:   a listpack of the template's id and the values
 //   type 32:   the template's id | values
+//
+// DUMP gives such a hash its own copy of the template:
+//
+//   names:     0 | a listpack of the names,  or  1 | how many | names
+//   type 29:   names | a listpack of an id without meaning and the values
+//   type 31:   names | values
 #pragma once
 
 #include <cstdint>
@@ -25,10 +31,10 @@ class HashTemplates {
                    const DecodeOptions& options) const;
 
  private:
-  bool FillFromListpack(Hash& hash, Reader& in, const Thresholds& thresholds) const;
-  bool FillFromStrings(Hash& hash, Reader& in, const Thresholds& thresholds) const;
-
   std::map<uint64_t, std::vector<std::string>> fields_;  // By template id.
 };
+
+// For types 29 and 31. Returns false if the value is malformed.
+bool FillHashWithOwnTemplate(Hash& hash, ValueType type, Reader& in, const Thresholds& thresholds);
 
 }  // namespace storage::rdb

@@ -307,6 +307,33 @@ TEST_CASE("rdb: an entry of a stream that no consumer holds can be claimed") {
   CHECK(IsHidden(*again->stream().FindGroup("group")->FindConsumer(kNoOwner)));
 }
 
+TEST_CASE("rdb: a hash with its own template is read, in each form of its names and values") {
+  const auto packed = [](const std::vector<std::string>& elements) {
+    ListpackWriter writer;
+    for (const std::string& element : elements) writer.Append(element);
+    std::string blob;
+    AppendString(blob, writer.Finish());
+    return blob;
+  };
+  for (const std::string& names : {'\0' + packed({"7", "id"}), "\1\2\300\7\2id"s}) {
+    for (const std::string& value :
+         {'\35' + names + packed({"3", "x", "12"}), '\37' + names + "\1x\300\14"}) {
+      const ItemPtr item = Decode(value, kVersionOfTemplates);
+      REQUIRE(item);
+      CHECK(Contents(*item) == "4\n7=x until 0\nid=12 until 0");
+      CHECK_FALSE(Decode(value, kVersion));
+      CHECK_FALSE(Decode(value, kFirstOfValkey));
+      for (size_t size = 0; size < value.size(); ++size)
+        CHECK_FALSE(Decode(value.substr(0, size), kVersionOfTemplates));
+    }
+    CHECK_FALSE(Decode('\35' + names + packed({"3", "x"}), kVersionOfTemplates));
+    CHECK_FALSE(Decode('\35' + names + packed({"3", "x", "y", "z"}), kVersionOfTemplates));
+  }
+  // No names, a name that occurs twice, and an unknown form.
+  for (const std::string& value : {"\37\1\0"s, "\37\1\2\1a\1a\1x\1y"s, "\37\2\1\1a\1x"s})
+    CHECK_FALSE(Decode(value, kVersionOfTemplates));
+}
+
 TEST_CASE("rdb: a value of an unknown type says which type that is") {
   CHECK(UnknownType("\x1c", 14) == "28 (an array)");
   CHECK(UnknownType("\x18", 80) == "24 (a set whose members expire)");
