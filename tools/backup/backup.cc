@@ -17,6 +17,7 @@ class Download {
   Download(administration::Context& context, PendingFile* file) : context_(context), file_(file) {}
 
   uint64_t missing_keys() const { return missing_keys_; }
+  bool needs_newer_redis() const { return needs_newer_redis_; }
 
   // Returns the size.
   Result<uint64_t> Run() {
@@ -76,6 +77,7 @@ class Download {
       bar.Show("Receiving", *size - relay.missing(), *size, administration::Bytes(written_));
     } while (relay.missing() > 0);
     missing_keys_ = relay.MissingKeys();
+    needs_newer_redis_ = relay.NeedsNewerRedis();
     return {};
   }
 
@@ -101,8 +103,12 @@ class Download {
     return Fail("this node cannot take a backup of its cluster: that needs LoomCache 0.2 or later");
   }
 
-  static client::Result<uint64_t> Request(client::Connection& node,
-                                          administration::ProgressBar& bar) {
+  client::Result<uint64_t> Request(client::Connection& node,
+                                   administration::ProgressBar& bar) const {
+    if (context_.arguments.Has("valkey")) {  // A replica that runs Valkey says the same.
+      if (const auto reply = node.Call({"REPLCONF", "version", "9.0.0"}); !reply)
+        return tl::unexpected(reply.error());
+    }
     if (const auto reply = node.Call({"REPLCONF", "rdb-only", "1", "capa", "loomcache-incomplete"});
         !reply)
       return tl::unexpected(reply.error());
@@ -138,6 +144,7 @@ class Download {
   PendingFile* const file_;
   uint64_t written_ = 0;
   uint64_t missing_keys_ = 0;
+  bool needs_newer_redis_ = false;
   bool is_final_ = false;  // Another attempt would fail in the same way.
 };
 
@@ -175,6 +182,10 @@ Status Backup(administration::Context& context) {
   if (!location) return tl::unexpected(location.error());
   const Result<int64_t> keep = context.arguments.Number("keep", 1, 1'000'000, 0);
   if (!keep) return tl::unexpected(keep.error());
+  if (context.arguments.Has("valkey") && context.arguments.Has("redis-indexes")) {
+    return Fail("Valkey cannot load Redis's search indexes: give --valkey or --redis-indexes",
+                administration::Failure::Kind::kUsage);
+  }
 
   const bool is_piped = location->name == "-";
   PendingFile file;
@@ -202,6 +213,11 @@ Status Backup(administration::Context& context) {
     return Fail(path + " was written, but lacks " + std::to_string(download.missing_keys()) +
                 " keys whose values are unreadable. Older backups are kept. UNREADABLE KEYS names "
                 "the keys.");
+  }
+  if (download.needs_newer_redis()) {
+    context.terminal.Note(
+        "Valkey cannot load this file, which has deadlines of hash fields or producers of streams "
+        "in Redis's format. Use --valkey for a file that it loads.");
   }
   ReportToCluster(context, *size);
   Result<std::vector<std::string>> deleted;

@@ -6,6 +6,7 @@
 #include "base/parse_number.h"
 #include "server/transfer/redis/rdb_format.h"
 #include "storage/rdb/crc64.h"
+#include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
 
@@ -28,6 +29,13 @@ uint64_t RdbRelay::MissingKeys() const {
   return base::ParseNumber<uint64_t>(
              tail_.substr(server::kRdbAuxMissing.size() + 1, server::kRdbMissingDigits))
       .value_or(0);
+}
+
+bool RdbRelay::NeedsNewerRedis() const {
+  constexpr std::string_view kMagic = "REDIS";
+  return header_.starts_with(kMagic) &&
+         base::ParseNumber<uint16_t>(header_.substr(kMagic.size())) >=
+             storage::rdb::kVersionOfDeadlines;
 }
 
 Result<std::string> RdbRelay::Pass(std::string_view bytes) {

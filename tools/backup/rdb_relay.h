@@ -21,6 +21,7 @@ class RdbRelay {
 
   uint64_t missing() const { return size_ - received_; }
   uint64_t MissingKeys() const;  // At the end; see server::kRdbAuxMissing.
+  bool NeedsNewerRedis() const;  // At the end: whether Valkey and Redis 7.2 refuse the file.
   // Takes at most missing() bytes, and returns what is to be written.
   Result<std::string> Pass(std::string_view bytes);
 

@@ -16,6 +16,7 @@ constexpr administration::Option kBackupOptions[] = {
     {"into", "FOLDER", "Instead of FILE: a file with a dated name in this folder or remote"},
     {"keep", "N", "With --into: afterwards delete all but the newest N backups"},
     {"redis-indexes", "", "Also write the search indexes for a Redis that has search"},
+    {"valkey", "", "Write a file that Valkey loads, with the deadlines of hash fields"},
     kNameOption,
     kRcloneOption,
     kNoUsersOption,

@@ -5,10 +5,12 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import unittest.mock
 
 import fixture
 from loomtools import case, real_redis, reference, resp, server
+from loomtools.deployment import STEADY, Deployment
 from loomtools.wait import poll, wait_until
 
 LIBRARY = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
@@ -36,6 +38,39 @@ class OneServer(fixture.Backups):
                         "HPEXPIRETIME hash FIELDS 2 7 8", "XPENDING stream group", "CACHE.TAGS list", "FCALL answer 0"):
             self.assertEqual(self.target.call(*command.split()), self.source.call(*command.split()), command)
         self.assertIn("keys=1,", resp.info(self.target.port)["db3"])
+
+    def fill_for_valkey(self) -> list[str]:
+        """Returns reads of all that it has written."""
+        later = 99999999999999
+        self.source.call("FUNCTION", "LOAD", LIBRARY)
+        self.source.call("XADD", "stream", "IDMP", "producer", "message", "*", "a", "b")
+        for name, value in ("small", b"x"), ("large", os.urandom(300_000)):  # A large value has its own encoder.
+            self.source.call("HSET", name, "a", value, "b", "2")
+            self.source.call("HPEXPIREAT", name, later, "FIELDS", 1, "a")
+        self.source.call("CACHE.TAG", "small", "red")
+        return ["FCALL answer 0", "XRANGE stream - +", "HMGET small a b", "HMGET large a b",
+                "HPEXPIRETIME small FIELDS 2 a b", "HPEXPIRETIME large FIELDS 2 a b"]
+
+    def test_a_backup_says_if_valkey_cannot_load_it_and_one_for_valkey_is_restored(self) -> None:
+        self.assertNotIn(b"Valkey", self.run_admin(self.source, "backup", self.file).stderr)
+        reads = self.fill_for_valkey()
+        self.assertRegex(self.run_admin(self.source, "backup", self.file).stderr, b"Valkey cannot load.*--valkey")
+        self.fails("--valkey or", self.source, "backup", self.file, "--valkey", "--redis-indexes")
+        ended = self.run_admin(self.source, "backup", self.file, "--valkey")
+        self.assertEqual((ended.returncode, b"Valkey" in ended.stderr), (0, False), ended.stderr)
+        self.succeeds(self.target, "restore", self.file)
+        for read in map(str.split, [*reads, "CACHE.TAGS small"]):
+            self.assertEqual(self.target.call(*read), self.source.call(*read), read)
+
+    def test_valkey_loads_its_backup_with_the_deadlines_of_fields(self) -> None:
+        program = reference.find(reference.VALKEY) or self.skipTest("REDIS_PEERS has no Valkey")
+        cluster = self.enterContext(Deployment(sys.argv[1], STEADY, view="forwarding", partitions=2))
+        for self.source in self.source, cluster.servers[0]:
+            reads = self.fill_for_valkey()
+            self.succeeds(self.source, "backup", self.folder / "dump.rdb", "--valkey")
+            with real_redis.single("", "--dir", str(self.folder), program=program) as valkey:
+                for read in map(str.split, reads):
+                    self.assertEqual(valkey.servers[0].call(*read), self.source.call(*read), read)
 
     def test_users_and_settings_return_without_locking_the_operator_out(self) -> None:
         self.source.call("CONFIG", "SET", "maxmemory", "1gb", "notify-keyspace-events", "Ex")
