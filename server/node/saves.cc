@@ -51,6 +51,13 @@ std::string BeingRestored(uint32_t partition) {
   return fmt::format("partition {} is being restored on this node", partition);
 }
 
+// A replica that rebuilds its keys has executed more than it now shows.
+raft::Index IndexToSave(const PartitionHost& host) {
+  if (!host.partition().started()) return 0;
+  const raft::Index commit = host.core().commit();
+  return host.state().replica().rebuilding() ? commit : std::min(commit, host.state().executed());
+}
+
 uint64_t CountFlushes(Shard& shard) {
   uint64_t count = 0;
   const auto add = [&count](const CommandStat& stat) {
@@ -139,7 +146,7 @@ void Saves::Run(Cause cause, const Done& done) {
   flushes_at_start_ = CountFlushes(shards_[0]);
   const discovery::PartitionMap before = shards_[0].state().partition_map;
   shards_.Gather<Contents>(0, BeginOn, [=, this](const std::vector<Contents>& contents) {
-    worker_->Save([=, this](const Maintenance::CheckpointErrors& errors) {
+    TakeCheckpoints(contents, [=, this](const Maintenance::CheckpointErrors& errors) {
       if (!errors.failed.empty()) return end(errors.failed);
       if (!errors.aborted.empty()) {
         logging::Warn(
@@ -161,11 +168,37 @@ Saves::Contents Saves::BeginOn(Shard& shard) {
     if (!HasSlots(*host)) continue;
     host->keyspace().BeginSave();
     if (shard.state().partition_map.SlotsOf(host->id()).empty()) continue;
-    contents.partitions.push_back(host->id());
+    contents.partitions[host->id()] = IndexToSave(*host);
     if (host->lost() || !host->checkpoints().CanStart() || host->state().executed() == 0)
       contents.error = BeingRestored(host->id());
   }
   return contents;
+}
+
+// Partitions take turns. Until its turn, a replica may have closed or begun to receive a snapshot,
+// and then it takes no checkpoint. So the checkpoints themselves must show that they are current.
+void Saves::TakeCheckpoints(const std::vector<Contents>& contents,
+                            const Maintenance::OnCheckpointed& done) {
+  worker_->Save([this, contents, done](const Maintenance::CheckpointErrors& errors) {
+    if (!errors.failed.empty() || !errors.aborted.empty()) return done(errors);
+    shards_.Gather<std::string>(
+        0, [contents](Shard& shard) { return FindOutdated(shard, contents[shard.index()]); },
+        [done](const std::vector<std::string>& outdated) {
+          done({.failed = "", .aborted = std::ranges::max(outdated)});  // Any that is not empty.
+        });
+  });
+}
+
+// Returns an error, or an empty string.
+std::string Saves::FindOutdated(Shard& shard, const Contents& contents) {
+  for (const auto& [id, index] : contents.partitions) {
+    if (shard.state().partition_map.SlotsOf(id).empty()) continue;  // It was merged.
+    const PartitionHost* host = shard.hosts().Find(id);
+    if (host == nullptr)
+      return fmt::format("the replica of partition {} was closed on this node", id);
+    if (host->checkpoints().newest().index < index) return BeingRestored(id);
+  }
+  return "";
 }
 
 // An incomplete file must not replace the last backup of a node that has lost replicas.
@@ -175,7 +208,7 @@ tl::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
   std::set<uint32_t> begun;
   for (const Contents& shard : contents) {
     if (!shard.error.empty()) return tl::unexpected(shard.error);
-    begun.insert(shard.partitions.begin(), shard.partitions.end());
+    for (const auto& [id, index] : shard.partitions) begun.insert(id);
   }
   const ShardState& state = shards_[0].state();
   std::vector<uint32_t> partitions;

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -60,11 +61,15 @@ class Saves {
  private:
   // The partitions of one shard.
   struct Contents {
-    std::vector<uint32_t> partitions;
+    // The checkpoint of each must reach this index, or it lacks writes from before the save.
+    std::map<uint32_t, raft::Index> partitions;
     std::string error;  // One of them would be missing or outdated.
   };
 
   static Contents BeginOn(Shard& shard);
+  void TakeCheckpoints(const std::vector<Contents>& contents,
+                       const Maintenance::OnCheckpointed& done);
+  static std::string FindOutdated(Shard& shard, const Contents& contents);
   void Run(Cause cause, const Done& done);
   tl::expected<std::vector<uint32_t>, std::string> PartitionsToSave(
       const std::vector<Contents>& contents, const discovery::PartitionMap& before) const;
