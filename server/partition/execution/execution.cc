@@ -11,14 +11,13 @@
 #include "server/call/numbers.h"
 #include "server/call/ticks.h"
 #include "server/memory/call/command_memory.h"
+#include "server/partition/execution/effects_by_key.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
-#include "server/partition/execution/split_move.h"
 #include "storage/keyspace/change_count.h"
 #include "storage/tier/keyspace/compressor.h"
 #include "storage/tier/keyspace/value_tier.h"
-#include "storage/types/list.h"
 
 namespace server {
 namespace {
@@ -26,28 +25,6 @@ namespace {
 KeyScope KeyScopeOf(const PartitionState& state, bool any_slot) {
   return state.options().clustered ? ScopeInCluster(any_slot, state.map().partitions())
                                    : KeyScope::kAll;
-}
-
-// The target of a move of slots can apply only effects on one key, and a queue is too large to be
-// copied again for each element. Returns false if it has logged nothing.
-[[gnu::noinline]] bool LogSplitMove(storage::Keyspace& keyspace, int database,
-                                    std::span<const std::string_view> effect, OpenEntry& entry) {
-  const Command* row = CommandOf(effect);
-  if (row == nullptr || !MovesElement(*row) || effect[1] == effect[2]) return false;
-  storage::IntegerBuffer digits;
-  std::string_view element;
-  if (row->verb() == Verb::kListMove) {
-    storage::Item* target = keyspace.database(database).FindLoaded(keyspace.Hash(effect[2]));
-    if (target == nullptr || target->type() != storage::Type::kList) return false;
-    element = *target->list().At(MovesToFront(effect) ? 0 : target->list().size() - 1, digits);
-  }
-  // The command was admitted with room for its own size only.
-  constexpr size_t kLargeEntryBytes = 64 << 20;
-  if (entry.bytes() > kLargeEntryBytes ||
-      2 * EffectBytesMax(effect) + element.size() > entry.BytesLeft())
-    return false;
-  for (const auto& part : SplitMove(*row, effect, element)) entry.Add(database, part);
-  return true;
 }
 
 }  // namespace
@@ -403,16 +380,13 @@ void Execution::LogAsIs(int database) {
   assert(running_ != nullptr);
   wrote_ = true;
   storage::CountChanges(state_.keyspace(), 1);
-  if (entry_.listener() != nullptr &&
-      LogSplitMove(state_.keyspace(), database, running_->args, entry_))
-    return;
+  if (LogByKey(state_, database, running_->args, entry_)) return;
   entry_.Add(database, running_->args, running_->raw);
 }
 
 void Execution::Log(int database, std::span<const std::string_view> command) {
   wrote_ = true;
-  if (entry_.listener() != nullptr && LogSplitMove(state_.keyspace(), database, command, entry_))
-    return;
+  if (LogByKey(state_, database, command, entry_)) return;
   entry_.Add(database, command);
 }
 

@@ -159,15 +159,27 @@ void PrepareLostKeys(const KeyUse& effect, storage::Keyspace& keyspace) {
   }
 }
 
-void LoseResultsOf(const KeyUse& effect, storage::Keyspace& keyspace) {
+bool CombinesValues(const KeyUse& effect) {
+  return !HasOneKey(effect.command) && UsesValues(effect.command, effect.args) &&
+         KeysOfEffect(effect).size() > 1;
+}
+
+void ForEachResultOf(const KeyUse& effect,
+                     base::FunctionRef<void(int database, std::string_view key)> visit) {
   const std::vector<std::string_view> keys = KeysOfEffect(effect);
-  // Any other effect may delete or replace a key. The old deadline would then expire its successor.
-  const bool keeps_deadline =
-      keys.size() == 1 && effect.command.Has(kGrows) && !effect.command.Has(kReturnsValues);
   for (size_t i = 0; i < keys.size(); ++i) {
     if (keys.size() == 1 || MayChangeKey(effect.command, i))
-      keyspace.tier().Lose(TargetDatabaseOf(effect), keys[i], keeps_deadline);
+      visit(TargetDatabaseOf(effect), keys[i]);
   }
+}
+
+void LoseResultsOf(const KeyUse& effect, storage::Keyspace& keyspace) {
+  // Any other effect may delete or replace a key. The old deadline would then expire its successor.
+  const bool keeps_deadline = KeysOfEffect(effect).size() == 1 && effect.command.Has(kGrows) &&
+                              !effect.command.Has(kReturnsValues);
+  ForEachResultOf(effect, [&](int database, std::string_view key) {
+    keyspace.tier().Lose(database, key, keeps_deadline);
+  });
 }
 
 std::string LoadError(const storage::Error& error) {

@@ -48,6 +48,11 @@ bool HasUnreadableFile(const KeyUse& effect, storage::Keyspace& keyspace);
 // The existence and the deadline of a key with a lost value are guesses. Call this before each
 // effect, so that a wrong guess does not stop the effect.
 void PrepareLostKeys(const KeyUse& effect, storage::Keyspace& keyspace);
+// Whether the effect needs the values of several keys, so that one lost value costs others.
+bool CombinesValues(const KeyUse& effect);
+// Visits the keys that the effect may change.
+void ForEachResultOf(const KeyUse& effect,
+                     base::FunctionRef<void(int database, std::string_view key)> visit);
 // Replaces an effect that needs an unreadable value. Skipping it would bring back the old values.
 void LoseResultsOf(const KeyUse& effect, storage::Keyspace& keyspace);
 

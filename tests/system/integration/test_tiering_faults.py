@@ -129,24 +129,68 @@ class Damage(Tiered):
         self.force(node)
         node.call("DEBUG", "TIERING", "AUTO")
         node.call("APPEND", key(0), "tail")
-        node.call("BITOP", "OR", "result", key(0), key(1))
+        node.call("APPEND", key(1), "tail")
         node.kill()
         files = {path: path.read_bytes() for path in value_files(node)}
-        damage(node, value(0))
+        for number in 0, 1:
+            damage(node, value(number))
         node.start().wait_ready()
         for path, intact in files.items():  # The old value must not return with its file.
             path.write_bytes(intact)
-        for name in key(0), "result":
+        for name in key(0), key(1):
             self.refused(DAMAGED, node, "GET", name)
-        self.assertEqual(node.call("UNREADABLE", "KEYS"), [[0, b"key:0"], [0, b"result"]])
+        self.assertEqual(node.call("UNREADABLE", "KEYS"), [[0, b"key:0"], [0, b"key:1"]])
         self.eventually(lambda: "unreadable-keys" in str(node.call("OVERVIEW", "STATUS")), True)
         self.refused("", node, "SAVE")
         self.assertEqual([path.name for path in pathlib.Path(node.directory).glob("dump*")], ["dump.rdb.incomplete"])
         node.kill()
         self.refused(DAMAGED, node.start().wait_ready(), "GET", key(0))
         self.assertEqual(node.call("UNREADABLE", "DELETE"), 2)
-        self.assertEqual(self.missing(node, FEW), [0])
+        self.assertEqual(self.missing(node, FEW), [0, 1])
         self.assertEqual(node.call("SAVE"), "OK")
+
+    def test_a_replay_keeps_results_whose_inputs_and_old_values_are_damaged(self) -> None:
+        node = self.single()
+        client = self.connect(node)
+        long, later = "x" * 1000, 99999999999999
+        inputs = [f"SADD set {long} a b", "SADD other a c", f"ZADD zset 1 {long} 2 a", f"SET string {long}",
+                  f"RPUSH list {long} a b", f"HSET hash a {long} b 2", f"GEOADD geo 1 1 {long}", "PFADD log a b",
+                  "CMS.INITBYDIM counts 100 4", "CMS.INCRBY counts a 3", "TDIGEST.CREATE digest",
+                  "TDIGEST.ADD digest 1 2 3", f'JSON.SET json $ ["{long}"]', f"SET tagged {long} PXAT {later}",
+                  "CACHE.TAG tagged red", "XADD stream 1-1 a b"]
+        members, scores, elements = "SORT ? ALPHA", "ZRANGE ? 0 -1 WITHSCORES", "LRANGE ? 0 -1"
+        changes = [  # `?` is a key of its own, and the last command reads it.
+            *((f"S{name}STORE ? set other", members) for name in ("UNION", "INTER", "DIFF")),
+            *((f"Z{name}STORE ? 2 zset other", scores) for name in ("UNION", "INTER", "DIFF")),
+            ("ZRANGESTORE ? zset 0 -1", scores), ("GEOSEARCHSTORE ? geo FROMLONLAT 1 1 BYRADIUS 1 km", scores),
+            ("SORT list ALPHA STORE ?", elements), ("SORT list BY nosort GET # STORE ?", elements),
+            ("BITOP NOT ? string", "GET ?"), ("DEL ?", "PFADD ? c", f"PEXPIREAT ? {later}", "PFMERGE ? log",
+                                              "EVAL return{redis.call('pfcount',KEYS[1]),"
+                                              "redis.call('pexpiretime',KEYS[1])} 1 ?"),
+            ("DEL ?", "CMS.INITBYDIM ? 100 4", "CMS.MERGE ? 1 counts", "CMS.QUERY ? a"),
+            ("DEL ?", "TDIGEST.MERGE ? 1 digest", "TDIGEST.MAX ?"), ("COPY json ? REPLACE", "JSON.GET ?"),
+            ("COPY tagged ? REPLACE", "CACHE.TAGS ?"), ("COPY tagged ? REPLACE", "PEXPIRETIME ?"),
+            ("COPY stream ? REPLACE", "XRANGE ? - +"),
+            (f"HPEXPIREAT hash {later} FIELDS 1 b", "COPY hash ? REPLACE", "HPEXPIRETIME ? FIELDS 2 a b"),
+            ("COPY string ? DB 1", "DEL ?", "SELECT 1", "MOVE ? 0", "SELECT 0", "GET ?"),
+            ("EVAL return(redis.call('sunionstore',KEYS[1],'set')) 1 ?", members),
+            ("DEL ?", "LMOVE list ? LEFT LEFT", elements), ("DEL ?", "BRPOPLPUSH list ? 1", elements),
+            ("DEL ?", "SMOVE set ? a", members)]
+        commands = [[each.replace("?", key(number)).split() for each in change]
+                    for number, change in enumerate(changes)]
+        for command in inputs:
+            client.call(*command.split())
+        self.write(node, range(len(changes)))
+        self.force(node)
+        node.call("DEBUG", "TIERING", "AUTO")
+        expected = [[client.call(*command) for command in change][-1] for change in commands]
+        node.kill()
+        for path in value_files(node):
+            path.write_bytes(bytes(path.stat().st_size))
+        self.refused(DAMAGED, node.start().wait_ready(), "GET", "string")
+        for change, reply in zip(commands, expected):
+            with self.subTest(change):
+                self.assertEqual(node.call(*change[-1]), reply)
 
     def test_a_store_waits_for_a_file_that_its_log_needs(self) -> None:
         node = self.single()
