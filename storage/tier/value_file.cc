@@ -112,18 +112,27 @@ Location PackValue(char head, std::string_view payload, std::string& out) {
 // Each checksum is seeded with the one before, and the location has the last.
 void BlockPacker::Add(std::string_view payload, std::string& out) {
   payload_bytes_ += payload.size();
-  for (size_t at = 0; at < payload.size(); at += kValueBlockBytes) {
-    const size_t begin = out.size();
-    out.append(sizeof(BlockHead), '\0');
-    const size_t size = PackValue(head_, payload.substr(at, kValueBlockBytes), out).size();
-    checksum_ = ChecksumOf(std::string_view(out).substr(out.size() - size), checksum_);
-    const BlockHead head{static_cast<uint32_t>(size), checksum_};
-    std::memcpy(out.data() + begin, &head, sizeof head);
-    record_bytes_ += out.size() - begin;
+  while (!payload.empty()) {
+    const std::string_view part = payload.substr(0, kValueBlockBytes - begun_.size());
+    payload.remove_prefix(part.size());
+    if (begun_.append(part).size() < kValueBlockBytes) return;
+    AddBlock(out);
   }
 }
 
+void BlockPacker::AddBlock(std::string& out) {
+  const size_t begin = out.size();
+  out.append(sizeof(BlockHead), '\0');
+  const size_t size = PackValue(head_, begun_, out).size();
+  begun_.clear();
+  checksum_ = ChecksumOf(std::string_view(out).substr(out.size() - size), checksum_);
+  const BlockHead head{static_cast<uint32_t>(size), checksum_};
+  std::memcpy(out.data() + begin, &head, sizeof head);
+  record_bytes_ += out.size() - begin;
+}
+
 Location BlockPacker::Finish(std::string& out) {
+  if (!begun_.empty()) AddBlock(out);
   constexpr size_t kScale = Location::kBlocksScale;
   const uint64_t padded = (record_bytes_ + sizeof(BlockHead) + kScale - 1) / kScale * kScale;
   out.append(padded - std::exchange(record_bytes_, padded), '\0');

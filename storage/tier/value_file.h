@@ -98,7 +98,8 @@ bool IsRecordAt(const Location& location, std::string_view record);
 // Appends the record of `head` and `payload`, and returns its location without file and offset.
 Location PackValue(char head, std::string_view payload, std::string& out);
 
-// The same for a value that arrives in pieces. `out` may be emptied between the calls.
+// The same for a value that arrives in pieces. `out` may be emptied between the calls. The record
+// does not depend on where the pieces break.
 class BlockPacker {
  public:
   explicit BlockPacker(char head) : head_(head) {}
@@ -108,7 +109,10 @@ class BlockPacker {
   uint64_t record_bytes() const { return record_bytes_; }
 
  private:
+  void AddBlock(std::string& out);
+
   char head_;
+  std::string begun_;  // The payload of an incomplete block.
   uint32_t checksum_ = 0;
   uint64_t payload_bytes_ = 0;
   uint64_t record_bytes_ = 0;

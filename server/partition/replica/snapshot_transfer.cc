@@ -4,7 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/partition/replica/snapshot_rows.h"
+#include "server/partition/execution/partition_state.h"
+#include "server/partition/replica/own_copies.h"
 #include "storage/checkpoint/counted_reader.h"
 #include "storage/tier/checkpoint/tiered_store.h"
 
@@ -138,11 +139,11 @@ struct SnapshotReceiver::Writing {
     }
   }
 
-  void Write(std::string_view bytes) {
+  void Write(std::string_view bytes, const OwnCopies& copies) {
     if (!status) return;
-    status = rows.Add(bytes, [this](const storage::CheckpointRow& row) {
+    status = rows.Add(bytes, [&](const storage::CheckpointRow& row) {
       if (row.database != storage::kLedgerDatabase && !row.continues) ++keys;
-      return writer->Put(row);
+      return copies.Put(row, *writer);
     });
   }
 
@@ -158,10 +159,11 @@ struct SnapshotReceiver::Writing {
   }
 };
 
-SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::CheckpointStore& store,
+SnapshotReceiver::SnapshotReceiver(PartitionState& state, storage::CheckpointStore& store,
                                    Executor& executor, const raft::SnapshotChunk& first,
                                    Reply reply, Ingested ingested, bool places_values)
-    : executor_(executor),
+    : state_(state),
+      executor_(executor),
       term_(first.term),
       transfer_(first.transfer),
       info_(first.info),
@@ -169,7 +171,7 @@ SnapshotReceiver::SnapshotReceiver(storage::PartitionId partition, storage::Chec
       ingested_(std::move(ingested)),
       writing_(std::make_shared<Writing>()) {
   writing_->receiver = this;
-  executor_.Run([writing = writing_, &store, partition,
+  executor_.Run([writing = writing_, &store, partition = state.id(),
                  places_values] { writing->Open(store, partition, places_values); },
                 [] {});
 }
@@ -208,9 +210,12 @@ void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
   if (chunk.sequence > next_sequence_) writing_->failed = true;  // One was lost: start over.
   if (writing_->failed) return reply_(written_, false);
   ++next_sequence_;
+  const auto copies =
+      std::make_shared<OwnCopies>(chunk.bytes ? *chunk.bytes : std::string_view(), seen_rows_,
+                                  state_.keyspace(), state_.options().memory);
   executor_.Run(
-      [writing = writing_, chunk, info = info_] {
-        if (chunk.bytes) writing->Write(*chunk.bytes);
+      [writing = writing_, chunk, copies, info = info_] {
+        if (chunk.bytes) writing->Write(*chunk.bytes, *copies);
         if (chunk.done) writing->Finish(info, chunk.hash_seed);
       },
       [writing = writing_, sequence = chunk.sequence, done = chunk.done] {

@@ -11,9 +11,12 @@
 
 #include "raft/core/message.h"
 #include "server/partition/replica/executor.h"
+#include "server/partition/replica/snapshot_rows.h"
 #include "storage/checkpoint/checkpoint_store.h"
 
 namespace server {
+
+class PartitionState;
 
 // One transfer to one follower.
 class SnapshotSender {
@@ -77,9 +80,9 @@ class SnapshotReceiver {
   using Reply = std::function<void(uint64_t sequence, bool accepted)>;
   using Ingested = std::function<void(const raft::SnapshotInfo& info)>;
 
-  SnapshotReceiver(storage::PartitionId partition, storage::CheckpointStore& store,
-                   Executor& executor, const raft::SnapshotChunk& first, Reply reply,
-                   Ingested ingested, bool places_values = false);
+  SnapshotReceiver(PartitionState& state, storage::CheckpointStore& store, Executor& executor,
+                   const raft::SnapshotChunk& first, Reply reply, Ingested ingested,
+                   bool places_values = false);
   ~SnapshotReceiver();
 
   // Whether the chunk belongs to this transfer, or to an older one that this one replaced.
@@ -95,6 +98,7 @@ class SnapshotReceiver {
  private:
   struct Writing;
 
+  PartitionState& state_;
   Executor& executor_;
   const raft::Term term_;
   const uint64_t transfer_;
@@ -102,6 +106,7 @@ class SnapshotReceiver {
   Reply reply_;
   Ingested ingested_;
   std::shared_ptr<Writing> writing_;
+  SnapshotRowJoiner seen_rows_;  // For OwnCopies.
   uint64_t next_sequence_ = 0;
   uint64_t written_ = 0;  // Counts written chunks.
   uint64_t reminded_ms_ = 0;

@@ -237,7 +237,7 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   // wrong base.
   saver_->set_full_next(true);
   receiver_ = std::make_unique<SnapshotReceiver>(
-      state_.id(), *store_, executor_, chunk, reply,
+      state_, *store_, executor_, chunk, reply,
       [this](const raft::SnapshotInfo& info) { InstallReceived(info); }, saver_->placing().places);
   receiver_->OnChunk(chunk);
 }

@@ -50,6 +50,7 @@ class ResolvingReader final : public CheckpointReader {
                                         : ReadRecord(*file->second, location);
       if (read || !IsDiskFault(read.error())) return read;
       if (read.error().code != Code::kCorrupt && !location.is_unreadable) return read;
+      reference->lost_record = location;
     }
     reference->location = Location::Lost();
     value_.clear();

@@ -1,5 +1,7 @@
 #include "storage/tier/keyspace/value_reference.h"
 
+#include <utility>
+
 #include "storage/keyspace/value_parser.h"
 #include "storage/types/family_value.h"
 #include "storage/types/hash.h"
@@ -25,13 +27,14 @@ void EncodeReference(const ItemHead& item, const Location& location, std::string
 // size, value size, checksum
 void ValueReference::Encode(std::string& out) const {
   const bool is_unreadable = location.is_unreadable || location.is_lost();
+  const Location& record = location.is_lost() ? lost_record : location;
   out.push_back(static_cast<char>(kReferenceMark | (is_unreadable ? kUnreadableMark : 0) |
-                                  (location.has_blocks ? kBlocksMark : 0)));
+                                  (record.has_blocks ? kBlocksMark : 0)));
   out += head;
   AppendString(out, family_name);
   for (const uint64_t number : std::initializer_list<uint64_t>{
-           location.is_lost() ? 0 : length, location.file, location.offset, location.size(),
-           location.value_bytes(), location.checksum})
+           location.is_lost() ? 0 : length, location.file, location.offset, record.size(),
+           record.value_bytes(), record.checksum})
     AppendVarint(out, number);
 }
 
@@ -59,7 +62,8 @@ std::optional<ValueReference> ValueReference::Decode(std::string_view row) {
   location.set_value_bytes(take(location.bytes_max()));
   location.checksum = take(UINT32_MAX);
   location.is_unreadable = (mark & kUnreadableMark) == kUnreadableMark;
-  if (location.is_lost()) location = Location::Lost();  // This replica has yet to ask its peers.
+  // This replica has yet to ask its peers.
+  if (location.is_lost()) reference.lost_record = std::exchange(location, Location::Lost());
   if (!is_valid || !rest.empty() || file == 0) return std::nullopt;
   return reference;
 }

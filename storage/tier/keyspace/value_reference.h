@@ -29,6 +29,9 @@ struct ValueReference {
   std::string_view family_name;  // Empty for other types.
   uint32_t length = 0;           // See ItemHead::known_length.
   Location location = {};
+  // For a lost value: the size and the checksum of the record that could not be read, if there was
+  // one. A peer recognizes its own copy by them.
+  Location lost_record = Location::Lost();
 
   void Encode(std::string& out) const;
   static std::optional<ValueReference> Decode(std::string_view row);

@@ -125,6 +125,61 @@ TEST_CASE(
   fleet.cluster.Settle();  // It compares the replicas.
 }
 
+TEST_CASE("value repair: a snapshot keeps a follower's last intact copies, but no outdated one") {
+  for (const bool is_cold : {true, false}) {
+    CAPTURE(is_cold);
+    Plan plan = TieredPlan("noeviction");
+    plan.limits = {.kept_log_bytes = 0, .held_log_bytes = 0, .window_bytes = 1 << 10};
+    Fleet fleet(plan);
+    fleet.Form();
+    const Seat leader = fleet.Leader(0);
+    const Seat follower = leader % 3 + 1;
+    Client client(fleet.cluster, leader);
+    Words set = {"SADD", "set"};
+    Words hash = {"HSET", "hash"};
+    for (int i = 0; i < 200; ++i) {  // Each replica has its own order for these.
+      set.push_back("member " + std::to_string(i));
+      hash.insert(hash.end(), {set.back(), kValue});
+    }
+    std::string huge;
+    while (huge.size() < (5 << 18)) huge += std::to_string(huge.size());
+    for (const Words& write :
+         {set, hash, Words{"RPUSH", "list", kValue}, Words{"SET", "huge", huge},
+          Words{"SET", "string", kValue}, Words{"SET", "changed", kValue}})
+      REQUIRE(!IsError(client.Insist(write)));
+    if (is_cold) fleet.Ask(follower, {"DEBUG", "TIERING", "FORCE"});
+    fleet.Run(kSecond);
+
+    fleet.cluster.network.Isolate(follower);
+    // The others keep no log that exceeds twice their cold values.
+    for (int i = 0; i < 25; ++i) client.Insist({"SET", "filler", std::string(200'000, '.')});
+    client.Insist({"DEL", "filler"});
+    fleet.Run(2 * kSecond);
+    client.Insist({"SETRANGE", "changed", "0", "new"});
+    client.Insist({"PEXPIREAT", "string", "99999999999999"});
+    for (const Seat seat : {leader, follower % 3 + 1})
+      fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
+    fleet.Run(2 * kSecond);
+    for (const Seat seat : {leader, follower % 3 + 1}) BreakValueFiles(fleet, seat);
+    fleet.node(follower).disk_damaged = true;  // It loses one value through the others.
+    fleet.cluster.network.Heal();
+    REQUIRE(fleet.Until([&] { return fleet.Logged(follower, "receives a snapshot"); }));
+    REQUIRE(fleet.Until([&] {
+      return fleet.node(follower).replica(0)->host->state().executed() ==
+             fleet.node(leader).replica(0)->host->state().executed();
+    }));
+    fleet.Until([&] { return HasUnreadable(fleet, leader, 1); }, 100 * kSecond);
+
+    CHECK((client.Insist({"GET", "string"}).text == kValue));
+    CHECK(client.Insist({"PEXPIRETIME", "string"}).text == "99999999999999");
+    CHECK((client.Insist({"GET", "huge"}).text == huge));
+    CHECK((client.Insist({"LINDEX", "list", "0"}).text == kValue));
+    CHECK((client.Insist({"HGET", "hash", "member 7"}).text == kValue));
+    CHECK(client.Insist({"SISMEMBER", "set", "member 7"}).text == "1");
+    CHECK(client.Insist({"GET", "changed"}).text.substr(0, 24) == "ERR The value is damaged");
+  }
+}
+
 TEST_CASE("value repair: the scrub repairs values that nobody reads") {
   Fleet fleet(TieredPlan("noeviction"));
   fleet.Form();
