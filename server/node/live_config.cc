@@ -45,6 +45,22 @@ bool SetsOomScore(const Settings& before, const Settings& now) {
          now.oom_score_adj_values != before.oom_score_adj_values;
 }
 
+// Says what to do in place of a CONFIG SET that changes `appendonly`, unless LogStart can do it.
+std::string_view StepToChangeLog(const Settings& before, const NodeStorage& storage) {
+  if (before.cluster_enabled) {
+    return "change it in the configuration of each node, and restart the nodes one by one";
+  }
+  if (before.appendonly) {
+    return "set 'appendonly no' in the configuration, and restart the server, which keeps its "
+           "keys. For faster writes, 'appendfsync no' needs no restart";
+  }
+  if (!storage.is_writable()) {
+    return "the data directory could not be written at the start: take a backup, restart with a "
+           "writable 'dir' and 'appendonly yes', and restore the backup";
+  }
+  return {};
+}
+
 // Logs the cause, which the reply leaves out.
 std::string TlsRefusal(std::string_view name, const std::string& why) {
   logging::Warn("TLS goes on with the certificates that it has: {}", why);
@@ -206,6 +222,10 @@ std::string LiveConfig::SystemRefusal(const Settings& before, const Settings& no
         "maxclients",
         "The operating system is not able to handle the specified number of clients, try with " +
             std::to_string(possible));
+  }
+  if (now.appendonly != before.appendonly) {
+    if (const std::string_view step = StepToChangeLog(before, storage_); !step.empty())
+      return ConfigSetError("appendonly", std::string(step));
   }
   if (now.tiering != before.tiering && now.tiering != TieringMode::kNo && MayOnlyRead(now))
     return ConfigSetError("tiering", "the data directory cannot be written");

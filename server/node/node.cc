@@ -224,8 +224,8 @@ bool Node::loading() const { return shards_[0].state().loading(); }
 
 NodeServices Node::ServicesFor(Shard& /*shard*/) {
   const ShardServices::Parts parts{
-      shards_,      live_config_,        users_, definitions_, saves_,   shutdown_, membership_,
-      rebalancing_, overview_.sampler(), *this,  replication_, overview_};
+      shards_,      live_config_,        users_, definitions_, saves_,    shutdown_, membership_,
+      rebalancing_, overview_.sampler(), *this,  replication_, overview_, log_start_};
   const size_t index = services_.size();  // The shards are constructed in order.
   return services_.emplace_back(std::make_unique<ShardServices>(parts, index))->all();
 }

@@ -74,6 +74,7 @@ class Node final : ShardOwner, NodeStatus {
   Certificates certificates_;
   NodeUsers users_;
   LiveConfig live_config_;
+  LogStart log_start_{live_config_, storage_, rdb_worker_};
   Saves saves_;
   OrderlyShutdown shutdown_;
   NodeDefinitions definitions_;

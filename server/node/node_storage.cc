@@ -194,8 +194,11 @@ bool NodeStorage::DropIgnoredData() {
     }
     if (!CheckAndLog(disk_->Remove(marker))) return false;
   }
-  if (settings_.appendonly) return true;
-  // The log is from an earlier time with `appendonly yes`.
+  return settings_.appendonly || DropLog();  // It is from an earlier time with `appendonly yes`.
+}
+
+// Only for a single server.
+bool NodeStorage::DropLog() {
   storage::NodeMeta changed = meta();
   changed.made_logs.clear();
   changed.failed_logs.clear();
@@ -256,6 +259,9 @@ bool NodeStorage::ConvertLogs() {
 }
 
 bool NodeStorage::OpenLogs(const Growth& growth) {
+  if (disk_->Exists(begun_log_marker()) &&
+      !(DropLog() && CheckAndLog(disk_->Remove(begun_log_marker()))))
+    return false;
   const bool had_log = meta().keeps != storage::Keeps::kNothing;
   if (!settings_.appendonly && had_log && !ConvertLogs()) return false;
   if (may_found() && !DropIgnoredData()) return false;
@@ -271,6 +277,17 @@ bool NodeStorage::OpenLogs(const Growth& growth) {
     made.insert(i);
   }
   return CheckAndLog(directory_->MarkLogsMade(made));
+}
+
+bool NodeStorage::BeginLog() {
+  return CheckAndLog(storage::WriteSmallFile(begun_log_marker(), "")) && DropLog() && OpenLog(0);
+}
+
+bool NodeStorage::CompleteLog() {
+  storage::NodeMeta changed = meta();
+  changed.made_logs = {0};
+  changed.keeps = storage::Keeps::kLater;  // It holds for any `appendfsync`.
+  return SaveMeta(changed) && CheckAndLog(disk_->Remove(begun_log_marker()));
 }
 
 storage::SharedLog::Options NodeStorage::LogOptions(uint32_t index) const {

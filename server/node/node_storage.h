@@ -30,6 +30,10 @@ class NodeStorage {
   // Reads the logs and hands them to the shards, which must exist. The first node of a cluster that
   // grows becomes its member here.
   bool OpenLogs(const Growth& growth);
+  // For a running single server without a log; see LogStart. The next start drops a log that was
+  // begun and not completed.
+  bool BeginLog();
+  bool CompleteLog();
   uint32_t logs() const;               // Their number once OpenLogs has run.
   bool HasDataOfSingleServer() const;  // Call it only while the node has no cluster.
 
@@ -53,6 +57,7 @@ class NodeStorage {
 
   const storage::NodeMeta& meta() const { return directory_->meta(); }
   const std::string& path() const { return directory_->path(); }
+  bool is_writable() const { return !overlay_; }
   storage::Disk& disk() { return *disk_; }
   storage::TieredStore& store() { return *store_; }
   // Any thread may read these two after Open.
@@ -68,6 +73,8 @@ class NodeStorage {
   bool ConvertLogs();
   bool may_found() const;
   bool DropIgnoredData();
+  bool DropLog();
+  std::string begun_log_marker() const { return path() + "/log-incomplete"; }
   bool FoundCluster(const Growth& growth);
   void ReleaseEntriesOfSingleServer(storage::SharedLog& log);
   void MarkLost(uint32_t partition, const std::string& reason);

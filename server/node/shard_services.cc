@@ -50,10 +50,13 @@ void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_versio
 
 void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
   home_.Run([=, this, pairs = std::move(pairs), reply = home_.ReplyTo(std::move(answer))] {
-    if (!whole_cluster) {
+    const auto set_here = [this, pairs, reply](const std::string& error) {
+      if (!error.empty()) return reply(commands::ErrorReply(error));
       const auto set = node_.config.Set(pairs);
-      return reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
-    }
+      reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
+    };
+    if (node_.log_start.IsAskedBy(pairs)) return node_.log_start.Run(set_here);
+    if (!whole_cluster) return set_here("");
     node_.definitions.shared_settings().Set(pairs, commands::AnswerOkOrError(reply));
   });
 }

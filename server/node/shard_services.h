@@ -12,6 +12,7 @@
 #include "server/api/node_apis.h"
 #include "server/api/services.h"
 #include "server/node/live_config.h"
+#include "server/node/log_start.h"
 #include "server/node/node_overview.h"
 #include "server/node/node_users.h"
 #include "server/node/rebalancing.h"
@@ -125,6 +126,7 @@ class ShardServices final : ConfigApi,
     const NodeStatus& status;
     const std::unique_ptr<RedisReplication>& replication;
     NodeOverview& overview;
+    LogStart& log_start;
   };
 
   ShardServices(const Parts& node, size_t shard)

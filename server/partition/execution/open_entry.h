@@ -67,6 +67,11 @@ class OpenEntry {
   void set_has_reader(bool has_reader) {
     logs_effects_ = has_reader || state_.options().log_effects;
   }
+  // For a single server that gets a log. The entry must be empty.
+  void StartLogging() {
+    state_.StartLoggingEffects();
+    logs_effects_ = true;
+  }
 
   ChangeListener* listener() const { return listener_; }  // Usually null.
   void set_listener(ChangeListener* listener) { listener_ = listener; }

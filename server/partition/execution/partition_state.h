@@ -52,6 +52,7 @@ class PartitionState {
 
   const PartitionOptions& options() const { return options_; }
   storage::PartitionId id() const { return options_.id; }
+  void StartLoggingEffects() { options_.log_effects = true; }  // See OpenEntry::StartLogging.
 
   storage::Keyspace& keyspace() { return *keyspace_; }
   const storage::Keyspace& keyspace() const { return *keyspace_; }
@@ -122,7 +123,7 @@ class PartitionState {
   // Has no effect after FollowTime.
   void AdvanceTime(uint64_t monotonic_ms);
 
-  const PartitionOptions options_;
+  PartitionOptions options_;
   std::unique_ptr<storage::Keyspace> keyspace_;
   std::unique_ptr<raft::Replica> replica_;
   IterationTime own_time_;

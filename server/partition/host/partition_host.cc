@@ -1,6 +1,7 @@
 #include "server/partition/host/partition_host.h"
 
 #include <algorithm>
+#include <cassert>
 
 #include "base/field_codec.h"
 
@@ -61,6 +62,22 @@ void PartitionHost::Load() {
     status_.owner().OnRoleChanged(*this);
     deferred_.RunWaiting();
   });
+}
+
+raft::Index PartitionHost::StartLog(storage::SharedLog& log) {
+  assert(!logged());
+  assert(membership_.alone());  // A follower would need the entries from before.
+  // The effects of the open entry may not have been recorded. A flush may run waiting commands.
+  do {
+    Flush();
+  } while (!partition_.entry().empty());
+  log.Reset(id(), core().last(), {.term = core().term(), .voted_for = core().id()});
+  log_ = std::make_unique<PartitionLog>(log, id());
+  no_log_.ContinueIn(*log_);
+  retention_.StartLog(log);
+  recovery_.set_partition_log(*log_);
+  partition_.entry().StartLogging();
+  return core().last().index;
 }
 
 void PartitionHost::SetLive(const Live& live) {

@@ -50,6 +50,9 @@ class PartitionHost final : private PartitionOwner {
   // Loads the checkpoint on the executor, then starts the replica. Commands get -LOADING until
   // then.
   void Load();
+  // Gives a single server's running replica a log, which continues after its last entry. Returns
+  // that entry's index: the log is of no use until a checkpoint reaches it.
+  raft::Index StartLog(storage::SharedLog& log);
   void SetLive(const Live& live);
   void SetMap(const discovery::PartitionMap& map);  // The node's. The control group needs none.
   // Call it before destruction. Gated replies become UNCERTAIN. Returns the commands that have not
@@ -135,7 +138,7 @@ class PartitionHost final : private PartitionOwner {
 
   HostStatus status_;
   raft::Transport& transport_;
-  const std::unique_ptr<PartitionLog> log_;  // Null: the replica uses no_log_.
+  std::unique_ptr<PartitionLog> log_;  // Null: the replica uses no_log_.
   struct {
     raft::Index last = 0;  // The last log index when the host became quiet.
     uint64_t until_ms = 0;

@@ -68,6 +68,7 @@ class LogWindow {
             size_t extra_bytes = 0);
   // Whether the last Trim had to leave more than the replica's allowance.
   bool overdrawn() const { return overdrawn_; }
+  void set_logged() { logged_ = true; }
   size_t share() const { return account_.share(); }
 
  private:
@@ -81,7 +82,7 @@ class LogWindow {
   void ReleaseOld(raft::Replica& replica, raft::Index held, uint64_t monotonic_ms);
 
   LogBudget::Account account_;
-  const bool logged_;
+  bool logged_;
   bool overdrawn_ = false;
   uint64_t sampled_ms_ = 0;
   raft::Index sampled_ = 0;  // The commit index at that time.
@@ -94,6 +95,10 @@ class LogRetention {
                const CheckpointSaver* saver, const GroupMembership& membership,
                const HostOptions& options);
 
+  void StartLog(storage::SharedLog& log) {  // See PartitionHost::StartLog.
+    log_ = &log;
+    window_.set_logged();
+  }
   // Releases the entries that neither this replica nor a follower needs.
   void ReleaseLog();
   // Keeps the entries that `follower` needs after a snapshot that includes at least `index`.
@@ -133,7 +138,7 @@ class LogRetention {
   HostStatus& status_;
   Partition& partition_;
   PartitionState& state_ = partition_.state();
-  storage::SharedLog* const log_;
+  storage::SharedLog* log_;
   const NodeLimits* const limits_;
   const CheckpointSaver* const saver_;
   const GroupMembership& membership_;

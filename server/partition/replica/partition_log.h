@@ -48,22 +48,29 @@ class PartitionLog final : public raft::LogStorage {
   mutable std::optional<std::string> unreadable_;
 };
 
-// Keeps nothing for the next start (appendonly no). Entries count as stored at once.
+// Keeps nothing for the next start (appendonly no). Entries count as stored at once, until
+// a log takes over.
 class NoLog final : public raft::LogStorage {
  public:
   explicit NoLog(LogSpool& spool) : spool_(spool) {}
 
+  void ContinueIn(PartitionLog& log) { log_ = &log; }
+
   void Store(uint64_t write_id, const std::optional<raft::HardState>& hard_state,
-             std::span<const raft::Entry>) override {
+             std::span<const raft::Entry> entries) override {
+    if (log_ != nullptr) return log_->Store(write_id, hard_state, entries);
     stored_ = write_id;
     has_hard_state_ = has_hard_state_ || hard_state;
   }
-  void ResetTo(const raft::SnapshotInfo&) override { spool_.Clear(); }
+  void ResetTo(const raft::SnapshotInfo& info) override {
+    if (log_ != nullptr) log_->ResetTo(info);
+    spool_.Clear();
+  }
   std::optional<raft::Term> TermAt(raft::Index index) const override {
-    return spool_.TermAt(index);
+    return log_ != nullptr ? log_->TermAt(index) : spool_.TermAt(index);
   }
   std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override {
-    return spool_.Read(first, bytes_max);
+    return log_ != nullptr ? log_->Read(first, bytes_max) : spool_.Read(first, bytes_max);
   }
 
   bool has_hard_state() const { return has_hard_state_; }  // The next TakeStored covers one.
@@ -74,6 +81,7 @@ class NoLog final : public raft::LogStorage {
 
  private:
   LogSpool& spool_;
+  PartitionLog* log_ = nullptr;
   bool has_hard_state_ = false;
   std::optional<uint64_t> stored_;
 };

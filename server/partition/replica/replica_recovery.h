@@ -31,6 +31,7 @@ class ReplicaRecovery {
   void Tick(bool concludes);
   // Reports the replica as lost and returns false if a read of its log has failed.
   bool CheckLogReadable();
+  void set_partition_log(PartitionLog& log) { partition_log_ = &log; }
 
  private:
   void Restore(const raft::SnapshotInfo& snapshot, const Start& start);
@@ -42,7 +43,7 @@ class ReplicaRecovery {
   Partition& partition_;
   PartitionState& state_ = partition_.state();
   storage::SharedLog* const log_;
-  PartitionLog* const partition_log_;
+  PartitionLog* partition_log_;
   CheckpointSaver* const saver_;
   CheckpointLoader& loader_;
   Snapshots& snapshots_;

@@ -22,8 +22,9 @@ std::vector<Setting> StorageRows() {
       {"dir", When::kAtStart, ".", TextKind{&Settings::dir},
        "Data directory, created if missing. Relative paths in other settings start there. With "
        "`appendonly no` and no save points it may be read-only."},
-      {"appendonly", When::kAtStartHere, "yes", BoolKind{&Settings::appendonly},
-       "Keep a write-ahead log. Without it only checkpoints survive a restart."},
+      {"appendonly", When::kAnyTime, "yes", BoolKind{&Settings::appendonly},
+       "Keep a write-ahead log. Without it only checkpoints survive a restart. `CONFIG SET` can "
+       "only turn it on, and only on a single server."},
       {"appendfsync", When::kShared, "everysec", Enum<&Settings::appendfsync>(kAppendFsyncs),
        "When the log is synced: before each reply, once a second, or when the kernel decides. In a "
        "cluster the default is `always`."},

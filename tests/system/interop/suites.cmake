@@ -1,6 +1,6 @@
 # Redis's files and replication protocol, tested with real peers. REDIS_PEERS adds versions: see tests/drivers/redis-peers.
 
-foreach(area cluster families master moves newer_masters replica replica_faults saving stream takeover whole_cluster)
+foreach(area cluster families log_start master moves newer_masters replica replica_faults saving stream takeover whole_cluster)
   loom_test(interop.${area} 300 ${python} tests/system/interop/test_${area}.py ${server})
 endforeach()
 

@@ -405,7 +405,7 @@ TEST_CASE("config: SET changes all or nothing, with the errors of Redis") {
   CHECK(Set(config, {"databases", "3", "foo", "2"}) ==
         failed("databases", "can't set immutable config"));
   CHECK(Set(config, {"appendonly", "yes", "port", "6379"}) == "OK");  // Unchanged values.
-  CHECK(Set(config, {"appendonly", "no"}) == failed("appendonly", "can't set immutable config"));
+  CHECK(Set(config, {"port", "6380"}) == failed("port", "can't set immutable config"));
   CHECK(Set(config, {"hz", "5x", "hz", "6"}) == failed("hz", "duplicate parameter"));
   CHECK(Set(config, {"timeout", "-1"}) ==
         failed("timeout", "argument must be between 0 and 2147483647 inclusive"));
