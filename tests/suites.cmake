@@ -70,7 +70,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
+foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access users
         overload replica_reads resizing search search_commands search_examples search_options sentinel settings spanning
         spanning_scripts statistics streams survivors together views aggregations session_steps slot_maps)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})

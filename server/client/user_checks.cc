@@ -28,6 +28,7 @@ bool AllowsAll(const acl::User& user, const Subscriptions& subscriptions) {
 
 // True if every password of `before` also works for `now`.
 bool KeepsPasswords(const acl::User& before, const acl::User& now) {
+  if (&before == &now || (now.enabled() && now.no_password())) return true;
   return !before.no_password() && now.enabled() &&
          std::ranges::all_of(before.PasswordHashes(),
                              [&](const std::string& hash) { return now.HasPasswordHash(hash); });
@@ -70,16 +71,18 @@ bool ApplyUsers(const ShardState& state, Session& session, const acl::Users& bef
   const acl::Users& users = *state.users;
   const acl::UserPtr now = users.Find(session.login.user);
   const bool is_default = session.login.user == acl::kDefaultUser;
-  if (now == nullptr || (reloaded && !is_default) || !AllowsAll(*now, session.subscriptions)) {
+  // A node that starts or joins a cluster asks its clients for the cluster's passwords. A client
+  // whose password is still valid stays logged in, because pools never send it again.
+  const bool joins = state.settings->cluster_enabled && !state.topology->formed;
+  const acl::UserPtr earlier = before.Find(session.login.user);
+  const bool is_revoked = joins && earlier && now && !KeepsPasswords(*earlier, *now);
+  if (now == nullptr || ((reloaded || is_revoked) && !is_default) ||
+      !AllowsAll(*now, session.subscriptions)) {
     session.SetUser(users, users.default_user());
     session.login.authenticated = false;
     return false;
   }
-  // A node that joins a cluster asks its clients for the cluster's password. A client whose
-  // password is still valid stays logged in, because pools never send it again.
-  const bool joins = state.settings->cluster_enabled && !state.topology->formed;
-  if (joins && is_default && !KeepsPasswords(*before.default_user(), *now))
-    session.login.authenticated = false;
+  if (is_revoked) session.login.authenticated = false;
   session.SetUser(users, now);
   return true;
 }

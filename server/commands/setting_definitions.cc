@@ -1,46 +1,14 @@
 #include "server/commands/setting_definitions.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <utility>
 
 #include "resp/split_args.h"
+#include "server/platform/config/setting_table.h"
 
 namespace server::commands {
 namespace {
-
-constexpr std::string_view kConfiguredDefinitions = "configured/";
-
-using Words = std::vector<std::string>;
-using ValuesByNode = std::map<std::string, SettingValues>;
-
-void AppendWord(std::string_view word, std::string& text) {
-  if (!text.empty()) text.push_back(' ');
-  resp::AppendQuoted(word, text);
-}
-
-// Calls `visit` with the rest of the name, the words and the revision of each definition.
-template <typename Visit>
-void ForEachDefinition(const DefinitionSet& definitions, std::string_view prefix,
-                       const Visit& visit) {
-  for (auto at = definitions.all.lower_bound(prefix);
-       at != definitions.all.end() && at->first.starts_with(prefix); ++at) {
-    visit(at->first.substr(prefix.size()), resp::SplitArgs(at->second.bytes).value_or(Words()),
-          at->second.revision);
-  }
-}
-
-ValuesByNode ConfiguredIn(const DefinitionSet& definitions) {
-  ValuesByNode nodes;
-  ForEachDefinition(definitions, kConfiguredDefinitions,
-                    [&](const std::string& node, const Words& words, uint64_t /*revision*/) {
-                      SettingValues& values = nodes[node];
-                      for (size_t i = 0; i + 1 < words.size(); i += 2)
-                        values[words[i]] = words[i + 1];
-                    });
-  return nodes;
-}
 
 std::string VotesOn(std::string_view topic) { return "vote/" + std::string(topic) + "/"; }
 std::string AgreementOn(std::string_view topic) { return "agreed/" + std::string(topic); }
@@ -50,72 +18,31 @@ bool Says(const DefinitionSet& definitions, const std::string& name, std::string
   return found != nullptr && found->bytes == word;
 }
 
-std::optional<std::string> Encode(const SettingValues& configured) {
-  if (configured.empty()) return std::nullopt;
-  std::string text;
-  for (const auto& [name, value] : configured) {
-    AppendWord(name, text);
-    AppendWord(value, text);
-  }
-  return text;
-}
-
 }  // namespace
 
 SharedValues SharedValuesIn(const DefinitionSet& definitions) {
   SharedValues values;
-  ForEachDefinition(definitions, kSettingDefinitions,
-                    [&](const std::string& name, const Words& words, uint64_t revision) {
-                      if (words.empty()) return;
-                      values[name] = {words[0], {words.begin() + 1, words.end()}, revision};
-                    });
+  for (const std::string& name : definitions.NamesWith(kSettingDefinitions)) {
+    const Definition& stored = *definitions.Find(name);
+    const auto words = resp::SplitArgs(stored.bytes);
+    if (words && !words->empty())
+      values[name.substr(kSettingDefinitions.size())] = {words->front(), stored.revision};
+  }
   return values;
 }
 
-bool Overrides(const SharedValue& shared, std::string_view name, const SettingValues& configured) {
-  const auto own = configured.find(name);
-  return own == configured.end() || shared.overridden.contains(own->second);
+DefinitionChange ShareValue(std::string_view name, std::string_view value) {
+  std::string text;
+  resp::AppendQuoted(value, text);
+  return {std::string(kSettingDefinitions).append(name), std::move(text)};
 }
 
-std::vector<DefinitionChange> ShareValues(const DefinitionSet& present, const SettingValues& values,
-                                          const SettingValues& configured) {
-  ValuesByNode nodes = ConfiguredIn(present);
-  nodes[""] = configured;  // This node's record may be on its way.
-  std::vector<DefinitionChange> changes;
-  for (const auto& [name, value] : values) {
-    std::set<std::string> overridden;
-    for (const auto& [node, its_values] : nodes) {
-      if (const auto its = its_values.find(name); its != its_values.end())
-        overridden.insert(its->second);
-    }
-    std::string text;
-    AppendWord(value, text);
-    for (const std::string& other : overridden) AppendWord(other, text);
-    changes.push_back({std::string(kSettingDefinitions) + name, std::move(text)});
+std::optional<std::string> PasswordIn(
+    const std::vector<std::pair<std::string, std::string>>& pairs) {
+  for (const auto& [name, value] : pairs) {
+    if (FindSetting(name) == FindSetting("requirepass")) return value;
   }
-  return changes;
-}
-
-std::vector<DefinitionChange> RecordConfigured(const DefinitionSet& present,
-                                               const std::string& node,
-                                               const SettingValues& configured,
-                                               const std::set<std::string>& members) {
-  std::vector<DefinitionChange> changes;
-  ValuesByNode nodes = ConfiguredIn(present);
-  for (const auto& [other, its_values] : nodes) {
-    if (!members.contains(other))
-      changes.push_back({std::string(kConfiguredDefinitions) + other, std::nullopt});
-  }
-  if (std::exchange(nodes[node], configured) != configured)
-    changes.push_back({std::string(kConfiguredDefinitions) + node, Encode(configured)});
-  for (const auto& shared : SharedValuesIn(present)) {
-    const bool is_used = std::ranges::any_of(members, [&](const std::string& member) {
-      return Overrides(shared.second, shared.first, nodes[member]);
-    });
-    if (!is_used)
-      changes.push_back({std::string(kSettingDefinitions) + shared.first, std::nullopt});
-  }
-  return changes;
+  return std::nullopt;
 }
 
 std::vector<DefinitionChange> RecordVote(const DefinitionSet& present, const Vote& vote,

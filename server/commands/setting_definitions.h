@@ -1,22 +1,18 @@
-// The definitions of shared settings, and how they rank against a node's own configuration
-// (docs/internals/definitions.md). They consist of quoted words, as in a configuration file:
+// The definitions of shared settings and of votes (docs/internals/definitions.md):
 //
-//   setting/<name>         the value | each configured value that it overrides
-//   configured/<node id>   name | value, for each shared setting in that node's configuration
+//   setting/<name>         the value, as a quoted word
 //   vote/<topic>/<node id> "yes" or "no", from that node's configuration
 //   agreed/<topic>         the last vote that all members had in common
-//
-// A node whose configured value is not overridden got it later, and uses it.
 #pragma once
 
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/api/definition_set.h"
-#include "server/platform/config/setting_table.h"
 
 namespace server::commands {
 
@@ -24,26 +20,16 @@ inline constexpr std::string_view kSettingDefinitions = "setting/";
 
 struct SharedValue {
   std::string value;
-  std::set<std::string> overridden;
   uint64_t revision = 0;
 };
 using SharedValues = std::map<std::string, SharedValue, std::less<>>;  // By the setting's name.
 
 SharedValues SharedValuesIn(const DefinitionSet& definitions);  // Skips malformed definitions.
 
-// Whether a node that starts with `configured` uses the shared value of the setting `name`.
-bool Overrides(const SharedValue& shared, std::string_view name, const SettingValues& configured);
-
-// CONFIG SET, on a node with `configured`.
-std::vector<DefinitionChange> ShareValues(const DefinitionSet& present, const SettingValues& values,
-                                          const SettingValues& configured);
-
-// Records the configuration of `node`, and removes the records of former members. Also removes the
-// shared values that override the configuration of no member any more. Empty if nothing changes.
-std::vector<DefinitionChange> RecordConfigured(const DefinitionSet& present,
-                                               const std::string& node,
-                                               const SettingValues& configured,
-                                               const std::set<std::string>& members);
+DefinitionChange ShareValue(std::string_view name, std::string_view value);
+// The value that the pairs of a CONFIG SET give `requirepass`. The default user stores its hash.
+std::optional<std::string> PasswordIn(
+    const std::vector<std::pair<std::string, std::string>>& pairs);
 
 inline constexpr std::string_view kIsCacheTopic = "cache";
 inline constexpr std::string_view kHasSecretTopic = "secret";

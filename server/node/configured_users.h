@@ -1,37 +1,34 @@
-// A user that ACL has stored overrides every node's configuration. A later edit of a configuration
-// must still count, or a revoked user could log in. Nodes cannot tell when it was edited, so each
-// records its configured users, and compares them at its next start.
-//
-//   definition users/<node id>   a line for each user: its name, a digest of its rules, a digest of
-//                                its rights, "on" and "nopass" if it has those, and the beginning
-//                                of each password's hash
+// Reads users from a node's configuration, and from the cluster's definitions.
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
+#include <tl/expected.hpp>
 #include <vector>
 
-#include "server/api/definition_set.h"
+#include "server/node/file_statements.h"
 #include "server/platform/acl/users.h"
 
 namespace server {
 
-using ConfiguredUsers = acl::Users::ByName;
+inline constexpr std::string_view kDefaultUserEntry = "acl/default";  // Also its definition.
 
-DefinitionChange RecordOfUsers(const std::string& node, const ConfiguredUsers& users);
-
-struct UserEdits {
-  std::vector<DefinitionChange> definitions;  // With the new record, and without former members'.
-  std::vector<std::string> applied = {};      // Names of users.
-  std::vector<std::string> overridden = {};
+struct UserFile {
+  std::vector<std::vector<std::string>> lines;  // The `user` lines of the configuration.
+  std::string path;                             // `aclfile`, or empty.
+  std::string text;                             // What that file holds.
+  std::string requirepass;
+  bool all_channels = false;  // acl-pubsub-default
+  // A cluster applies `requirepass` whenever the file leaves the default user without a password.
+  bool in_cluster = false;
 };
 
-// An edited user replaces a stored one that no command has changed. Otherwise the command may be
-// the later change, so the edit counts only as far as it removes or disables the user, revokes or
-// replaces passwords, or changes rights that commands have left alone.
-UserEdits FollowConfiguredUsers(const DefinitionSet& present, const std::string& node,
-                                const ConfiguredUsers& users,
-                                const std::function<bool(std::string_view node)>& is_member);
+tl::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands);
+// `users` are those in `file`. A line for the default user hides `requirepass`.
+FileEntries EntriesIn(const UserFile& file, const acl::Users& users);
+
+// Another version may have written the rules. Unknown rules are logged and skipped, so a command
+// that this version lacks is neither allowed nor denied.
+acl::User StoredUser(const std::string& name, std::string_view rules, const acl::Users& among);
 
 }  // namespace server

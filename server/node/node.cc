@@ -30,16 +30,14 @@ Node::Node(Config config, Instruments* instruments)
       shutdown_(
           settings_, shards_, saves_,
           [this] { return replication_->server().HasSentAll() && (!http_ || http_->Close()); }),
-      definitions_(
-          settings_, shards_, storage_, users_, live_config_,
-          {.on_known = [this] { membership_.OnDefinitionsKnown(); },
-           .on_changed =
-               [this] {
-                 membership_.OnDefinitionsChanged();
-                 replication_->server().OnDefinitionsChanged();
-               },
-           .on_functions_changed = [this] { replication_->OnFunctionsChanged(); },
-           .is_member = [this](std::string_view node) { return membership_.IsMember(node); }}),
+      definitions_(settings_, shards_, storage_, users_, live_config_,
+                   {.on_known = [this] { membership_.OnDefinitionsKnown(); },
+                    .on_changed =
+                        [this] {
+                          membership_.OnDefinitionsChanged();
+                          replication_->server().OnDefinitionsChanged();
+                        },
+                    .on_functions_changed = [this] { replication_->OnFunctionsChanged(); }}),
       replicas_(settings_, shards_, storage_, base::RandomBits()),
       membership_(settings_, shards_, storage_, replicas_, definitions_, shutdown_),
       rebalancing_(settings_, shards_, membership_),
@@ -55,8 +53,9 @@ NodeUsers::Events Node::UserEvents() {
   events.publish = [this](const acl::UsersPtr& users, bool reloaded) {
     shards_.OnAll([users, reloaded](Shard& shard) { shard.clients().SetUsers(users, reloaded); });
   };
-  if (settings_.cluster_enabled)
-    events.change_definitions = std::bind_front(&NodeDefinitions::Change, &definitions_);
+  if (!settings_.cluster_enabled) return events;
+  events.change_definitions = std::bind_front(&NodeDefinitions::Change, &definitions_);
+  events.record_file = std::bind_front(&NodeDefinitions::RecordFile, &definitions_);
   return events;
 }
 

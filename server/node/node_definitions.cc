@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "raft/frame.h"
+#include "server/commands/file_records.h"
 #include "server/commands/functions.h"
 #include "server/commands/setting_definitions.h"
-#include "server/node/shared_passwords.h"
+#include "server/node/live_config.h"
 #include "server/partition/host/host_table.h"
-#include "server/platform/config/growth_mode.h"
 #include "server/platform/logging/logging.h"
 #include "server/scripting/engine.h"
 #include "server/shard/shard.h"
@@ -38,18 +38,20 @@ void NodeDefinitions::Start() {
   if (loads) ++shards_.shared().counters.partitions_loading;
   events.known = [this, loads] {
     if (loads) --shards_.shared().counters.partitions_loading;
+    if (file_) users_.LogOutdatedEntries();
     events_.on_known();
   };
   if (settings_.cluster_enabled) events.save = [this](const std::string& copy) { SaveCopy(copy); };
   definitions_ = std::make_unique<Definitions>(std::move(events), ReadCopy());
   if (settings_.cluster_enabled) {
-    shared_settings_.Start(*definitions_->all());
+    StartFile();
     definitions_->Listen(std::string(commands::kSettingDefinitions) + "maxmemory",
                          [this](const DefinitionsPtr& all) {
                            shards_.shared().memory_board.OnSharedSettings(all->revision);
                          });
-    definitions_->Listen(
-        "", [this](const DefinitionsPtr& all) { shared_settings_.OnDefinitions(all); });
+    definitions_->Listen("", [this](const DefinitionsPtr& all) {
+      shared_settings_.OnDefinitions(file_->Ahead(all));
+    });
   }
   definitions_->Listen("", [this](const DefinitionsPtr& all) {
     shards_.shared().counters.definitions.Set(all);
@@ -57,27 +59,69 @@ void NodeDefinitions::Start() {
   });
   definitions_->Listen(std::string(commands::kFunctionDefinitions),
                        [this](const DefinitionsPtr& all) { LoadFunctions(all); });
-  if (settings_.cluster_enabled) {
-    for (const std::string_view prefix : {kUserDefinitions, kPasswordDefinitions}) {
-      definitions_->Listen(std::string(prefix),
-                           [this](const DefinitionsPtr& all) { users_.OnDefinitions(all); });
-    }
+}
+
+// The copy in the data directory counts until the control group answers.
+void NodeDefinitions::StartFile() {
+  file_.emplace(FileOwner{.node = storage_.node_id(),
+                          .has_directory = !storage_.meta().cluster.empty(),
+                          .shares_settings = settings_.forwards()},
+                ConfiguredEntries(), users_.Plain());
+  const DefinitionsPtr copy = file_->Ahead(definitions_->all());
+  users_.OnDefinitions(copy);
+  shared_settings_.Start(*copy);
+  definitions_->Listen(std::string(commands::kFileDefinitions),
+                       [this](const DefinitionsPtr&) { file_->OnRecordsChanged(); });
+  for (const std::string_view prefix : {kUserDefinitions, commands::kFileDefinitions}) {
+    definitions_->Listen(std::string(prefix), [this](const DefinitionsPtr& all) {
+      users_.OnDefinitions(file_->Ahead(all));
+    });
   }
+}
+
+FileEntries NodeDefinitions::ConfiguredEntries() const {
+  const SettingValues configured = config_.Configured();
+  FileEntries entries = users_.Entries(configured);
+  for (const auto& [name, value] : configured) {
+    if (IsSharedSetting(name))
+      entries.emplace(std::string(commands::kSettingDefinitions) + name, value);
+  }
+  return entries;
+}
+
+void NodeDefinitions::StoreFile() {
+  if (storing_file_ || !file_->HasChanges(*all())) return;
+  storing_file_ = true;
+  Change([](const DefinitionSet&) { return DefinitionChanges(); },
+         [this](const std::string& error) {
+           storing_file_ = false;
+           if (!error.empty()) logging::Debug("the configuration is not stored yet: {}", error);
+         });
+}
+
+void NodeDefinitions::RecordFile(Definitions::Done done) {
+  if (!file_) return done("");
+  file_->OnWritten(ConfiguredEntries());
+  if (!known() || !file_->HasChanges(*all())) return done("");
+  Change([](const DefinitionSet&) { return DefinitionChanges(); },
+         [done = std::move(done)](const std::string& error) {
+           done(error.empty()
+                    ? ""
+                    : "UNCERTAIN The cluster may not have recorded the file, so a restart "
+                      "may take it for an edit: send the command again");
+         });
 }
 
 void NodeDefinitions::Tick(uint64_t now_ms, const Registry* registry) {
   definitions_->EndLateChanges(now_ms);
   if (settings_.cluster_enabled && registry == nullptr) return;
   if (registry != nullptr && EpochOf(registry->revision) != epoch_) OnNewEpoch(*registry);
+  if (registry != nullptr) file_->OnRegistry(*registry);
   HostTable& hosts = shards_[0].hosts();
   definitions_->Tick(now_ms, settings_.cluster_enabled && LeadsControlGroup(hosts),
                      ControlIndex(hosts));
   if (registry == nullptr || !known()) return;
-  // All pods have the same configuration, which stays the source of their users.
-  if (IsFirstNode(settings_) && settings_.discovery != DiscoveryKind::kDns)
-    users_.ShareConfigured();
-  users_.SharePassword(storage_.node_id(), registry->revision, events_.is_member);
-  users_.ShareEdits(storage_.node_id(), events_.is_member);
+  StoreFile();
   shared_settings_.Record(storage_.node_id(), *registry);
 }
 
@@ -95,8 +139,14 @@ void NodeDefinitions::Change(DefinitionEdit edit, Definitions::Done done) {
     --changes_pending_;
     done(error);
   };
-  definitions_->Change(std::move(edit), [this, finish](const std::string& error) {
+  const auto has_file = std::make_shared<bool>(false);
+  auto behind_file = [this, edit = std::move(edit), has_file](const DefinitionSet& present) {
+    *has_file = file_ && file_->is_member();
+    return *has_file ? file_->Before(edit, present) : edit(present);
+  };
+  definitions_->Change(std::move(behind_file), [this, finish, has_file](const std::string& error) {
     if (!error.empty()) return finish(error);
+    if (*has_file) file_->OnStored();
     AwaitPeers([finish] { finish(""); });
   });
 }

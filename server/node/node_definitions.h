@@ -13,6 +13,7 @@
 #include "server/cluster/asker.h"
 #include "server/cluster/definitions.h"
 #include "server/cluster/membership/registry.h"
+#include "server/node/node_file.h"
 #include "server/node/node_storage.h"
 #include "server/node/node_users.h"
 #include "server/node/shared_settings.h"
@@ -25,7 +26,6 @@ class NodeDefinitions {
     std::function<void()> on_known;
     std::function<void()> on_changed;
     std::function<void()> on_functions_changed;
-    NodeUsers::IsMember is_member;
   };
 
   NodeDefinitions(const Settings& settings, ShardGroup& shards, NodeStorage& storage,
@@ -34,7 +34,8 @@ class NodeDefinitions {
         shards_(shards),
         storage_(storage),
         users_(users),
-        shared_settings_(config, std::bind_front(&NodeDefinitions::Change, this)),
+        config_(config),
+        shared_settings_(config, users, std::bind_front(&NodeDefinitions::Change, this)),
         events_(std::move(events)) {}
 
   void Start();  // Call it once the shards exist, before any other function.
@@ -42,15 +43,20 @@ class NodeDefinitions {
   void Tick(uint64_t now_ms, const Registry* registry);
   // `done` waits up to a second until all reachable nodes have the change.
   void Change(DefinitionEdit edit, Definitions::Done done);
+  // A command has written or loaded the configuration. The next start must not take it for an edit.
+  void RecordFile(Definitions::Done done);
   void OnAnnounced(raft::NodeId node, uint64_t revision);
 
-  SharedSettings& shared_settings() { return shared_settings_; }  // Only in a cluster.
+  SharedSettings& shared_settings() { return shared_settings_; }
   bool known() const { return definitions_->known(); }
   const DefinitionsPtr& all() const { return definitions_->all(); }
   uint64_t revision() const { return definitions_->revision(); }
   bool idle() const { return known() && changes_pending_ == 0; }
 
  private:
+  void StartFile();
+  FileEntries ConfiguredEntries() const;
+  void StoreFile();
   void AwaitPeers(const std::function<void()>& done);
   void OnNewEpoch(const Registry& registry);
   void LoadFunctions(const DefinitionsPtr& all);
@@ -61,9 +67,12 @@ class NodeDefinitions {
   ShardGroup& shards_;
   NodeStorage& storage_;
   NodeUsers& users_;
+  LiveConfig& config_;
   SharedSettings shared_settings_;
   const Events events_;
   std::unique_ptr<Definitions> definitions_;
+  std::optional<NodeFile> file_;  // Only in a cluster.
+  bool storing_file_ = false;
   std::optional<Asker<>> confirmations_;
   std::map<raft::NodeId, uint64_t> announced_;  // The latest, by member.
   uint64_t epoch_ = 0;                          // Of the registry.

@@ -3,33 +3,17 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cassert>
 #include <cstring>
 
-#include "base/text.h"
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/node/shared_passwords.h"
-#include "server/platform/acl/sha256.h"
 #include "server/platform/config/text_file.h"
 #include "server/platform/logging/logging.h"
 #include "storage/disk/file.h"
 
 namespace server {
 namespace {
-
-constexpr std::string_view kDefaultUserDefinition = "acl/default";
-constexpr std::string_view kUsersSharedDefinition = "users-shared";
-
-// Another version may have written the rules. Unknown rules are skipped, so a command that this
-// version lacks is neither allowed nor denied.
-acl::User UserOf(const std::string& name, std::string_view rules, const acl::Users& among) {
-  acl::User user(name, among.commands(), /*all_channels=*/false);
-  for (const std::string& rule : acl::JoinSelectors(base::Split(rules, ' ')).rules) {
-    const std::string_view why = user.Apply(rule);
-    if (!why.empty()) logging::Warn("user {}: rule '{}' is left out: {}", name, rule, why);
-  }
-  return user;
-}
 
 bool AllowsAllChannels(const Settings& settings) {
   return settings.acl_pubsub_default == AclPubsubDefault::kAllChannels;
@@ -64,42 +48,64 @@ storage::Status ReplaceFile(const std::string& path, std::string_view text) {
 NodeUsers::NodeUsers(Events events) : events_(std::move(events)) {}
 
 std::string NodeUsers::Start(const Settings& settings) {
-  file_ = settings.aclfile;
-  password_ = settings.requirepass;
-  is_one_redis_ = settings.one_redis();
+  file_ = {.lines = settings.users,
+           .path = settings.aclfile,
+           .text = {},
+           .requirepass = settings.requirepass,
+           .all_channels = AllowsAllChannels(settings),
+           .in_cluster = events_.change_definitions != nullptr};
   denials_max_ = static_cast<size_t>(settings.acllog_max_len);
-  if (!file_.empty() && !settings.users.empty()) {
-    return "users are defined in the configuration and in an ACL file: only one of both may be";
+  if (!file_.path.empty()) {
+    if (!file_.lines.empty())
+      return "users are defined in the configuration and in an ACL file: only one of both may be";
+    if (std::string error = ReadFile(file_.path, file_.text); !error.empty()) return error;
   }
-  acl::Users users(MakeCatalogue(), AllowsAllChannels(settings));
-  users.SetDefaultPassword(settings.requirepass);
-  for (const std::vector<std::string>& line : settings.users) {
-    std::vector<std::string_view> rules(line.begin(), line.end());
-    rules[0] = "reset";
-    const std::string error = users.Set(line[0], rules);
-    if (!error.empty()) return "user '" + line[0] + "': " + error;
-  }
-  if (!file_.empty()) {
-    std::string text;
-    if (std::string error = ReadFile(file_, text); !error.empty()) return error;
-    if (std::string errors = acl::ReadUsers(text, file_, users); !errors.empty()) return errors;
-  }
-  for (const auto& [name, user] : users.all()) {
+  auto users = UsersIn(file_, MakeCatalogue());
+  if (!users) return users.error();
+  for (const auto& [name, user] : users->all()) {
     if (!user->enabled())
       logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
-    if (name == acl::kDefaultUser && user->enabled() && user->no_password() && !password_.empty())
-      logging::Warn("'requirepass' has no effect: the ACL gives the user default no password");
   }
-  own_ = all_ = std::make_shared<const acl::Users>(std::move(users));
-  unshared_users_ = own_->all();
-  // SharePassword follows a default user that only `requirepass` describes.
-  const auto is_default = [](const auto& line) { return line[0] == acl::kDefaultUser; };
-  if (file_.empty() && std::ranges::none_of(settings.users, is_default))
-    unshared_users_->erase(std::string(acl::kDefaultUser));
+  const acl::User& usual = *users->default_user();
+  if (!file_.requirepass.empty() && usual.enabled() &&
+      (usual.no_password() || !usual.Accepts(file_.requirepass)))
+    logging::Warn("'requirepass' has no effect: the ACL defines the user default without it");
+  own_ = all_ = std::make_shared<const acl::Users>(std::move(*users));
+  if (file_.in_cluster) own_ = std::make_shared<const acl::Users>(Plain());
   return {};
 }
 
+acl::Users NodeUsers::Plain() const {
+  return acl::Users(own_->commands(), own_->all_channels_by_default());
+}
+
+FileEntries NodeUsers::Entries(const SettingValues& configured) const {
+  UserFile file = file_;
+  const auto password = configured.find("requirepass");
+  file.requirepass = password != configured.end() ? password->second : "";
+  if (const auto channels = configured.find("acl-pubsub-default"); channels != configured.end())
+    file.all_channels = channels->second == "allchannels";
+  const auto users = UsersIn(file, own_->commands());
+  // ACL SAVE can write rules that do not parse again. They were the users in force.
+  return EntriesIn(file, users ? *users : *all_);
+}
+
+void NodeUsers::LogOutdatedEntries() const {
+  const auto users = UsersIn(file_, own_->commands());
+  if (!users) return;
+  const FileEntries entries = EntriesIn(file_, *users);
+  for (const auto& [name, user] : users->all()) {
+    const acl::UserPtr stored = all_->Find(name);
+    const bool differs = entries.contains(std::string(kUserDefinitions) + name)
+                             ? stored == nullptr || stored->Text() != user->Text()
+                             : stored->PasswordHashes() != user->PasswordHashes();
+    if (differs)
+      logging::Warn("user '{}' is not as configured here: a later statement has changed it", name);
+  }
+}
+
 void NodeUsers::Publish(bool reloaded) {
+  assert(definitions_ || !file_.in_cluster);  // The plain default user needs no password.
   all_ = definitions_ ? std::make_shared<const acl::Users>(Joined(*definitions_)) : own_;
   joined_own_ = own_;
   joined_definitions_ = definitions_;
@@ -107,32 +113,17 @@ void NodeUsers::Publish(bool reloaded) {
 }
 
 void NodeUsers::OnSettings(const Settings& before, const Settings& now) {
-  const bool password = before.requirepass != now.requirepass;
-  password_ = now.requirepass;
   denials_max_ = static_cast<size_t>(now.acllog_max_len);
-  shared_at_revision_.reset();
-  if (!password && before.acl_pubsub_default == now.acl_pubsub_default) return;
+  file_.requirepass = now.requirepass;
+  if (before.acl_pubsub_default == now.acl_pubsub_default) return;
   acl::Users users = *own_;
   users.set_all_channels_by_default(AllowsAllChannels(now));
-  if (password) users.SetDefaultPassword(now.requirepass);
   own_ = std::make_shared<const acl::Users>(std::move(users));
   Publish();
-  const std::string name = std::string(kUserDefinitions) + std::string(acl::kDefaultUser);
-  if (!password || !definitions_ || definitions_->Find(name) == nullptr) return;
-  // The default user has a definition, which overrides the configuration.
-  Change(
-      [word = now.requirepass](acl::Users& all) {
-        all.SetDefaultPassword(word);
-        return std::string();
-      },
-      [](const std::string& error) {
-        if (!error.empty()) logging::Warn("requirepass is not the default user's: {}", error);
-      });
 }
 
 void NodeUsers::OnDefinitions(const DefinitionsPtr& all) {
   definitions_ = all;
-  shared_at_revision_.reset();
   const acl::UsersPtr before = all_;
   Publish();
   NoteRemoved(*before, *all_);
@@ -176,8 +167,7 @@ bool NodeUsers::ExtendsJoined(const DefinitionSet& definitions) const {
              [&](const std::string& name) { return definitions.Find(name) != nullptr; });
 }
 
-// Definitions override this node's configuration. Parsing all of them at each change would take
-// quadratic time for many users.
+// Parsing all definitions at each change would take quadratic time for many users.
 acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
   const bool extends = ExtendsJoined(definitions);
   acl::Users users = extends ? *all_ : *own_;
@@ -189,107 +179,13 @@ acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
     if (at->second.bytes.empty()) {
       users.Delete(name);
     } else {
-      users.Put(UserOf(name, at->second.bytes, users));
+      users.Put(StoredUser(name, at->second.bytes, users));
     }
-  }
-  const bool has_definition = definitions.Find(kDefaultUserDefinition) != nullptr;
-  // Any node of one Redis gives access to all keys, so none may stay open beside a closed one.
-  const bool takes_shared =
-      !password_.empty() || (is_one_redis_ && own_->default_user()->no_password());
-  if (takes_shared && !has_definition) {
-    acl::User user = *own_->default_user();
-    for (const std::string& hash : SharedPasswords(definitions)) (void)user.Apply("#" + hash);
-    users.Put(std::move(user));
   }
   return users;
 }
 
-void NodeUsers::SharePassword(const std::string& node, uint64_t registry_revision,
-                              const IsMember& is_member) {
-  if (!definitions_ || sharing_ || shared_at_revision_ == registry_revision) return;
-  const std::string hash = password_.empty() ? "" : acl::Sha256(password_);
-  if (!is_member(node) ||
-      ChangeSharedPassword(*definitions_, node, hash, is_member).definitions.empty()) {
-    shared_at_revision_ = registry_revision;
-    return;
-  }
-  sharing_ = true;
-  events_.change_definitions(
-      [this, node, hash, is_member](const DefinitionSet& present) -> DefinitionChanges {
-        PasswordChange change = ChangeSharedPassword(present, node, hash, is_member);
-        const Definition* const known = present.Find(kDefaultUserDefinition);
-        if (known == nullptr) return std::move(change.definitions);
-        acl::User user = UserOf(std::string(acl::kDefaultUser), known->bytes, *own_);
-        // The cluster's first requirepass closes it, but joins no password that ACL has set.
-        if (user.no_password() && own_->default_user()->HasPasswordHash(hash) &&
-            SharedPasswords(present).empty())
-          change.added = {hash};
-        if (!change.added.empty() || !change.retired.empty()) {
-          for (const std::string& added : change.added) (void)user.Apply("#" + added);
-          for (const std::string& retired : change.retired) {
-            // Without its last password, nobody could log in any more.
-            if (user.PasswordHashes().size() > 1) (void)user.Apply("!" + retired);
-          }
-          change.definitions.push_back({std::string(kDefaultUserDefinition), user.Text()});
-        }
-        return std::move(change.definitions);
-      },
-      [this](const std::string& error) {
-        sharing_ = false;
-        if (!error.empty()) logging::Debug("other nodes do not know the password yet: {}", error);
-      });
-}
-
-void NodeUsers::ShareEdits(const std::string& node, const IsMember& is_member) {
-  if (!definitions_ || !unshared_users_) return;
-  node_ = node;
-  if (sharing_ || !is_member(node)) return;
-  const UserEdits edits = FollowConfiguredUsers(*definitions_, node, *unshared_users_, is_member);
-  if (edits.definitions.empty()) return unshared_users_.reset();
-  sharing_ = true;
-  events_.change_definitions(
-      [this, is_member](const DefinitionSet& present) -> DefinitionChanges {
-        if (!unshared_users_) return {};
-        return FollowConfiguredUsers(present, node_, *unshared_users_, is_member).definitions;
-      },
-      [this, edits](const std::string& error) {
-        sharing_ = false;
-        if (!error.empty()) return;
-        unshared_users_.reset();
-        for (const std::string& name : edits.applied)
-          logging::Info("the edit of user '{}' in the configuration applies to all nodes", name);
-        for (const std::string& name : edits.overridden) {
-          logging::Warn(
-              "the edit of user '{}' in the configuration may apply only in part, or not at "
-              "all, because the cluster has stored that user: see ACL GETUSER",
-              name);
-        }
-      });
-}
-
-void NodeUsers::ShareConfigured() {
-  if (!definitions_ || sharing_ || definitions_->Find(kUsersSharedDefinition) != nullptr) return;
-  sharing_ = true;
-  events_.change_definitions(
-      [this](const DefinitionSet& present) -> DefinitionChanges {
-        std::vector<DefinitionChange> changes;
-        if (present.Find(kUsersSharedDefinition) != nullptr) return changes;
-        for (const std::vector<std::string>& line : Lines(password_)) {
-          std::string name = std::string(kUserDefinitions) + line[0];
-          if (present.Find(name) == nullptr) changes.push_back({std::move(name), line[1]});
-        }
-        changes.push_back({std::string(kUsersSharedDefinition), "1"});
-        return changes;
-      },
-      [this](const std::string& error) {
-        sharing_ = false;
-        if (!error.empty() || Lines(password_).empty()) return;
-        logging::Info("the configured users apply to all nodes now");
-      });
-}
-
-void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
-                       const std::vector<DefinitionChange>& besides) {
+void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
   if (!events_.change_definitions) {
     acl::Users users = *own_;
     if (const std::string error = edit(users); !error.empty()) return answer(error);
@@ -298,68 +194,66 @@ void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
     return answer("");
   }
   events_.change_definitions(
-      [this, edit, besides](const DefinitionSet& present) -> DefinitionChanges {
-        acl::Users users = Joined(present);
-        const acl::Users before = users;
-        if (std::string error = edit(users); !error.empty()) {
-          users = before;
-          if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
-        }
-        std::vector<DefinitionChange> changes = besides;
-        for (const auto& [name, user] : users.Without(before)) {
-          changes.push_back({std::string(kUserDefinitions) + name, user->Text()});
-        }
-        for (const auto& [name, user] : before.Without(users)) {
-          // An empty definition also hides a user in a node's configuration.
-          if (users.Find(name) == nullptr)
-            changes.push_back({std::string(kUserDefinitions) + name, ""});
-        }
-        return changes;
-      },
+      [this, edit](const DefinitionSet& present) { return Edited(present, edit); },
       std::move(answer));
 }
 
+DefinitionChanges NodeUsers::Edited(const DefinitionSet& present,
+                                    const UsersApi::Edit& edit) const {
+  acl::Users users = Joined(present);
+  const acl::Users before = users;
+  if (std::string error = edit(users); !error.empty()) {
+    users = before;
+    if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
+  }
+  std::vector<DefinitionChange> changes;
+  for (const auto& [name, user] : users.Without(before))
+    changes.push_back({std::string(kUserDefinitions) + name, user->Text()});
+  for (const auto& [name, user] : before.Without(users)) {
+    // The empty definition keeps an old file from bringing the user back.
+    if (users.Find(name) == nullptr) changes.push_back({std::string(kUserDefinitions) + name, ""});
+  }
+  return changes;
+}
+
 void NodeUsers::Load(UsersApi::Answer answer) {
-  std::string text;
-  if (const std::string error = ReadFile(file_, text); !error.empty()) {
+  UserFile file = file_;
+  file.all_channels = own_->all_channels_by_default();
+  if (const std::string error = ReadFile(file.path, file.text); !error.empty()) {
     return answer("ERR " + error);
   }
-  acl::Users read = *own_;
-  if (const std::string errors = acl::ReadUsers(text, file_, read); !errors.empty()) {
-    return answer("ERR " + errors +
+  const auto read = UsersIn(file, own_->commands());
+  if (!read) {
+    return answer("ERR " + read.error() +
                   "WARNING: ACL errors detected, no change to the previously active ACL rules was "
                   "performed");
   }
   Change(
-      [read](acl::Users& users) {
+      [read = *read](acl::Users& users) {
         users = read;
         return std::string();
       },
-      [this, answer = std::move(answer)](const std::string& error) {
-        if (error.empty() && !node_.empty()) unshared_users_.reset();  // They are outdated.
-        if (error.empty()) Publish(/*reloaded=*/true);
-        answer(error);
-      },
-      {RecordOfUsers(node_, read.all())});
+      [this, text = file.text, answer = std::move(answer)](const std::string& error) {
+        if (!error.empty()) return answer(error);
+        file_.text = text;
+        Publish(/*reloaded=*/true);
+        if (!events_.record_file) return answer("");
+        events_.record_file(answer);
+      });
 }
 
-std::string NodeUsers::Save() {
-  const storage::Status status = ReplaceFile(file_, acl::WriteUsers(*all_));
-  if (status && !node_.empty()) {  // The next start must not take the file for an edit.
-    unshared_users_.reset();
-    events_.change_definitions(
-        [record = RecordOfUsers(node_, all_->all())](const DefinitionSet&) -> DefinitionChanges {
-          return std::vector{record};
-        },
-        [](const std::string& error) {
-          if (!error.empty()) logging::Warn("send ACL SAVE again before a restart: {}", error);
-        });
+void NodeUsers::Save(const UsersApi::Answer& answer) {
+  std::string text = acl::WriteUsers(*all_);
+  if (const storage::Status status = ReplaceFile(file_.path, text); !status) {
+    logging::Warn("the ACL file {} cannot be written: {}", file_.path,
+                  std::strerror(status.error().number));
+    return answer(
+        "ERR There was an error trying to save the ACLs. Please check the server logs for more "
+        "information");
   }
-  if (status) return {};
-  logging::Warn("the ACL file {} cannot be written: {}", file_,
-                std::strerror(status.error().number));
-  return "ERR There was an error trying to save the ACLs. Please check the server logs for more "
-         "information";
+  file_.text = std::move(text);
+  if (!events_.record_file) return answer("");
+  events_.record_file(answer);
 }
 
 std::vector<std::vector<std::string>> NodeUsers::Lines(const std::string& requirepass) const {

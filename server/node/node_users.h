@@ -1,14 +1,13 @@
 // The node's users and the ACL log.
 //
-// Users from the configuration (`user`, `aclfile`, `requirepass`) are local to this node. On a
-// single server, ACL SETUSER changes them. In a cluster it writes the definition "acl/<name>",
-// which overrides the configuration of every node. An empty definition deletes the user.
+// A single server reads its users from the configuration (`user`, `aclfile`, `requirepass`), and
+// ACL SETUSER changes them in memory. In a cluster, each user is the definition "acl/<name>", which
+// commands and configurations (file_statements.h) replace. An empty definition deletes the user.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,13 +17,13 @@
 #include "server/node/configured_users.h"
 #include "server/platform/acl/denials.h"
 #include "server/platform/acl/users.h"
+#include "server/platform/config/setting_table.h"
 #include "server/platform/config/settings.h"
 
 namespace server {
 
 class NodeUsers {
  public:
-  using IsMember = std::function<bool(std::string_view node)>;
   struct Events {
     // Sends the users to all shards. After ACL LOAD, `reloaded` makes all but the default user log
     // in again.
@@ -32,6 +31,8 @@ class NodeUsers {
     // Null on a single server.
     std::function<void(DefinitionEdit edit, std::function<void(std::string error)> done)>
         change_definitions;
+    // Tells the cluster that a command has written or loaded the ACL file. Null on a single server.
+    std::function<void(std::function<void(std::string error)> done)> record_file = nullptr;
   };
 
   explicit NodeUsers(Events events);
@@ -40,21 +41,18 @@ class NodeUsers {
   std::string Start(const Settings& settings);
   void OnSettings(const Settings& before, const Settings& now);
   void OnDefinitions(const DefinitionsPtr& all);
-  // Makes all nodes accept this node's requirepass (shared_passwords.h), even if the default user
-  // has a definition. Call it on every tick. It does nothing while its inputs stay the same.
-  void SharePassword(const std::string& node, uint64_t registry_revision,
-                     const IsMember& is_member);
-  // Turns the configured users into definitions, once for each cluster, so that nodes that join
-  // have them. Call it on every tick of a former single server.
-  void ShareConfigured();
-  // See configured_users.h. Call it on every tick.
-  void ShareEdits(const std::string& node, const IsMember& is_member);
+  void LogOutdatedEntries() const;  // Call it once the cluster's users are known.
+
+  // What the configuration says about users. `configured` comes from Config::Configured.
+  FileEntries Entries(const SettingValues& configured) const;
+  acl::Users Plain() const;  // The users without any statement.
 
   const acl::UsersPtr& all() const { return all_; }
-  void Change(const UsersApi::Edit& edit, UsersApi::Answer answer,
-              const std::vector<DefinitionChange>& besides = {});
+  void Change(const UsersApi::Edit& edit, UsersApi::Answer answer);
+  // Runs `edit` on the users of a cluster, and returns the definitions that it changes.
+  DefinitionChanges Edited(const DefinitionSet& present, const UsersApi::Edit& edit) const;
   void Load(UsersApi::Answer answer);
-  std::string Save();
+  void Save(const UsersApi::Answer& answer);
   // Returns the "user" lines for CONFIG REWRITE. The default user is omitted if `requirepass`
   // describes it completely.
   std::vector<std::vector<std::string>> Lines(const std::string& requirepass) const;
@@ -69,15 +67,9 @@ class NodeUsers {
   bool EditWithRemoved(acl::Users& users, const UsersApi::Edit& edit) const;
 
   const Events events_;
-  std::string file_;
-  std::optional<ConfiguredUsers> unshared_users_;  // From the start until ShareEdits is done.
-  std::string node_;
-  std::string password_;  // requirepass
-  bool is_one_redis_ = false;
-  bool sharing_ = false;  // A change of the definitions is in progress.
-  // The registry revision at which SharePassword found nothing to do. Any other input resets it.
-  std::optional<uint64_t> shared_at_revision_;
-  acl::UsersPtr own_;  // The configured users. On a single server, it includes later changes.
+  UserFile file_;  // As it was last read or written.
+  // The users of a single server. In a cluster, the definitions are applied to these.
+  acl::UsersPtr own_;
   DefinitionsPtr definitions_;
   acl::UsersPtr all_;
   acl::UsersPtr joined_own_;  // `all_` was made of these two.

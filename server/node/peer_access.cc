@@ -9,7 +9,6 @@
 #include "server/call/access.h"
 #include "server/cluster/peer/link_proof.h"
 #include "server/commands/setting_definitions.h"
-#include "server/node/shared_passwords.h"
 #include "server/platform/acl/sha256.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/shard.h"
@@ -43,31 +42,24 @@ Hashes AdministratorHashes(const acl::Users& users) {
 }
 
 // A new node cannot know which of its passwords the cluster accepts, so it offers all of them.
-Hashes OfferedHashes(const acl::Users& users, Hashes configured) {
-  configured.merge(AdministratorHashes(users));
-  if (!users.default_user()->enabled()) return configured;
-  for (std::string& hash : users.default_user()->PasswordHashes())
-    configured.insert(std::move(hash));
-  return configured;
+Hashes OfferedHashes(const acl::Users& users) {
+  Hashes hashes = AdministratorHashes(users);
+  if (!users.default_user()->enabled()) return hashes;
+  for (std::string& hash : users.default_user()->PasswordHashes()) hashes.insert(std::move(hash));
+  return hashes;
 }
 
-// A node gets all data, so neither a revoked password nor that of a restricted user admits one.
-// `configured` has the members' values of requirepass.
-Hashes AdmittingHashes(const acl::Users& users, const DefinitionSet& definitions,
-                       Hashes configured) {
-  const acl::User& usual = *users.default_user();
-  if (definitions.Find(std::string(kUserDefinitions).append(acl::kDefaultUser)) != nullptr)
-    std::erase_if(configured, [&](const std::string& hash) {
-      return !usual.enabled() || !usual.HasPasswordHash(hash);
-    });
+// A node gets all data, so the password of a restricted user admits none. Without any
+// administrator, the password of `default` is the strongest that the cluster has.
+Hashes AdmittingHashes(const acl::Users& users) {
   Hashes administrators = AdministratorHashes(users);
-  // Without any administrator, the password of `default` is the strongest that the cluster has.
-  if (MayChangeUsers(usual) || administrators.empty())
-    return OfferedHashes(users, std::move(configured));
-  std::erase_if(configured, [&](const std::string& hash) {
-    return usual.enabled() && usual.HasPasswordHash(hash);
+  return administrators.empty() ? OfferedHashes(users) : administrators;
+}
+
+bool MayConfigureDefaultUser(const Settings& settings) {
+  return !settings.aclfile.empty() || std::ranges::any_of(settings.users, [](const auto& line) {
+    return line[0] == acl::kDefaultUser;
   });
-  return configured.empty() ? administrators : configured;
 }
 
 }  // namespace
@@ -106,8 +98,9 @@ void PeerAccess::Tick(const Registry* registry) {
 
 bool PeerAccess::Refresh() {
   Inputs inputs{shards_[0].state().users, definitions_.all(),   settings_.cluster_require_proof,
-                starts_protected_,        definitions_.known(), settings_.cluster_secrets};
-  if (inputs == inputs_) return false;  // A new requirepass replaces the users.
+                starts_protected_,        definitions_.known(), settings_.cluster_secrets,
+                settings_.requirepass};
+  if (inputs == inputs_) return false;
   inputs_ = std::move(inputs);
   if (const Definition* key = inputs_.definitions->Find(kPeerKeyDefinition)) {
     key_ = key->bytes;
@@ -126,8 +119,8 @@ bool PeerAccess::Refresh() {
   // In a cluster that has grown from one server, no password lets a node in.
   if (plain_key_.empty() && !has_only_secrets)
     std::ranges::move(PasswordSecrets(), std::back_inserter(next.secrets));
-  guarded_ = !plain_key_.empty() || !next.secrets.empty() || !settings_.requirepass.empty() ||
-             !SharedPasswords(*inputs_.definitions).empty();
+  guarded_ = !plain_key_.empty() || !next.secrets.empty() ||
+             (!settings_.requirepass.empty() && NeedsPassword(*inputs_.users));
   if (!key_.empty() && !has_only_secrets) next.secrets.insert(next.secrets.begin(), key_);
   if (next.secrets.size() > kPeerSecretsMax) next.secrets.resize(kPeerSecretsMax);
   if (settings_.cluster_require_proof) {
@@ -145,13 +138,13 @@ bool PeerAccess::Refresh() {
 // ACL LIST and backups show the hashes. So a member accepts a hash only for a password that it does
 // not have itself. A new node cannot know which those are, and offers both forms.
 std::vector<std::string> PeerAccess::PasswordSecrets() {
-  // Until then, the users of a member are those of its configuration, which may be outdated.
+  // Until then, the users of a member are those of its copy, which may be outdated.
   if (!key_.empty() && !definitions_.known()) return {};
   const std::string own = acl::Sha256(settings_.requirepass);
-  Hashes hashes = SharedPasswords(*inputs_.definitions);
-  if (!settings_.requirepass.empty()) hashes.insert(own);
-  hashes = key_.empty() ? OfferedHashes(*inputs_.users, std::move(hashes))
-                        : AdmittingHashes(*inputs_.users, *inputs_.definitions, std::move(hashes));
+  Hashes hashes = key_.empty() ? OfferedHashes(*inputs_.users) : AdmittingHashes(*inputs_.users);
+  // Where no user's password admits a node, a requirepass beside the users is only for the links.
+  const bool is_for_links = hashes.empty() && MayConfigureDefaultUser(settings_);
+  if (!settings_.requirepass.empty() && (key_.empty() || is_for_links)) hashes.insert(own);
   std::vector<std::string> secrets;
   if (!settings_.requirepass.empty() && hashes.contains(own)) {
     secrets.push_back(Stretched(settings_.requirepass));

@@ -49,6 +49,7 @@ class PeerAccess {
     bool starts_protected = false;
     bool knows_definitions = false;
     std::vector<std::string> secrets;
+    std::string requirepass;
     bool operator==(const Inputs&) const = default;
   };
 

@@ -26,7 +26,7 @@ void ShardUsers::Load(Answer answer) {
 }
 
 void ShardUsers::Save(Answer answer) {
-  home_.Call([this] { return users_.Save(); }, std::move(answer));
+  home_.Run([this, reply = home_.ReplyTo(std::move(answer))] { users_.Save(reply); });
 }
 
 void ShardUsers::Note(acl::Denial denial) {
@@ -50,19 +50,22 @@ void ShardServices::ConfigGet(std::vector<std::string> patterns, int resp_versio
 
 void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
   home_.Run([=, this, pairs = std::move(pairs), reply = home_.ReplyTo(std::move(answer))] {
-    const auto set_here = [this, pairs, reply](const std::string& error) {
+    const auto set = [=, this](const std::string& error) {
       if (!error.empty()) return reply(commands::ErrorReply(error));
-      const auto set = node_.config.Set(pairs);
-      reply(set ? commands::OkReply() : commands::ErrorReply(set.error()));
+      node_.definitions.shared_settings().Set(pairs, whole_cluster,
+                                              commands::AnswerOkOrError(reply));
     };
-    if (node_.log_start.IsAskedBy(pairs)) return node_.log_start.Run(set_here);
-    if (!whole_cluster) return set_here("");
-    node_.definitions.shared_settings().Set(pairs, commands::AnswerOkOrError(reply));
+    if (node_.log_start.IsAskedBy(pairs)) return node_.log_start.Run(set);
+    set("");
   });
 }
 
 void ShardServices::ConfigRewrite(Answer answer) {
-  home_.Call([this] { return node_.config.Rewrite(); }, std::move(answer));
+  home_.Run([this, reply = home_.ReplyTo(std::move(answer))] {
+    std::string written = node_.config.Rewrite();
+    if (written != commands::OkReply()) return reply(std::move(written));
+    node_.definitions.RecordFile(commands::AnswerOkOrError(reply));
+  });
 }
 
 void ShardServices::ChangeDefinitions(DefinitionEdit edit, Done answer) {

@@ -3,9 +3,12 @@
 #include <set>
 #include <vector>
 
+#include "server/commands/file_records.h"
 #include "server/commands/setting_definitions.h"
 #include "server/node/live_config.h"
+#include "server/node/node_users.h"
 #include "server/platform/acl/sha256.h"
+#include "server/platform/config/machine_settings.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -13,6 +16,16 @@ namespace {
 
 // Every node keeps all definitions in memory, and writes them out at each change.
 constexpr size_t kValueBytesMax = 64 << 10;
+
+// When a file last stated what this node's configuration says about the setting.
+uint64_t StatedRevision(const DefinitionSet& definitions, const std::string& name,
+                        const SettingValues& configured) {
+  const auto own = configured.find(name);
+  const std::string digest = own != configured.end() ? commands::DigestOfEntry(own->second)
+                                                     : std::string(commands::kAbsentDigest);
+  return commands::RevisionOfVersion(definitions, std::string(commands::kSettingDefinitions) + name,
+                                     digest);
+}
 
 }  // namespace
 
@@ -30,30 +43,28 @@ SharedSettings::Members::Members(const Registry& registry) {
 }
 
 void SharedSettings::OnDefinitions(const DefinitionsPtr& all) {
-  if (!definitions_) start_revision_ = all->revision;
   definitions_ = all;
   Apply(*all);
 }
 
 // Only values that have changed are applied, so a value from CONFIG SETLOCAL stays until then.
 void SharedSettings::Apply(const DefinitionSet& definitions) {
-  const commands::SharedValues values = commands::SharedValuesIn(definitions);
-  LiveConfig::SharedChanges changes;
-  for (const auto& [name, revision] : seen_) {
-    if (!values.contains(name)) changes[name] = std::nullopt;
-  }
-  std::erase_if(seen_, [&](const auto& each) { return changes.contains(each.first); });
   const SettingValues configured = config_.Configured();
-  for (const auto& [name, shared] : values) {
-    if (std::exchange(seen_[name], shared.revision) == shared.revision) continue;
-    const bool applies =
-        shared.revision > start_revision_ || commands::Overrides(shared, name, configured);
-    changes[name] = applies ? std::optional(shared.value) : std::nullopt;
+  LiveConfig::SharedChanges changes;
+  auto before = std::exchange(adopted_, {});
+  for (const auto& [name, shared] : commands::SharedValuesIn(definitions)) {
+    if (DescribesMachine(name) && StatedRevision(definitions, name, configured) > shared.revision)
+      continue;
+    adopted_[name] = {shared.value, shared.revision};
+    const auto earlier = before.extract(name);
+    if (earlier && earlier.mapped() == adopted_[name]) continue;
+    changes[name] = shared.value;
     const auto own = configured.find(name);
     if (own == configured.end() || own->second == shared.value) continue;
-    logging::Warn("setting {} uses the {} value: shared='{}' configured='{}'", name,
-                  applies ? "shared" : "newer, configured", shared.value, own->second);
+    logging::Warn("setting {} uses the shared value: shared='{}' configured='{}'", name,
+                  shared.value, own->second);
   }
+  for (const auto& [name, value] : before) changes[name] = std::nullopt;
   if (!changes.empty()) config_.Adopt(changes);
   FollowProfile(definitions);
 }
@@ -76,8 +87,6 @@ std::vector<DefinitionChange> SharedSettings::Records(const DefinitionSet& prese
                                                       const Members& members) const {
   const Settings& settings = config_.settings();
   std::vector<DefinitionChange> changes;
-  if (settings.forwards() || !seen_.empty())
-    changes = commands::RecordConfigured(present, node, config_.Configured(), members.all);
   const auto record = [&](const commands::Vote& vote, const std::set<std::string>& voters) {
     if (voters.contains(node))
       std::ranges::move(commands::RecordVote(present, vote, voters), std::back_inserter(changes));
@@ -109,25 +118,35 @@ void SharedSettings::Record(const std::string& node, const Registry& registry) {
 }
 
 // The local pairs are tried first and applied last, because a committed change cannot be undone.
-void SharedSettings::Set(const ConfigApi::Pairs& pairs, const Done& done) {
+void SharedSettings::Set(const ConfigApi::Pairs& pairs, bool whole_cluster, const Done& done) {
   ConfigApi::Pairs shared;
   ConfigApi::Pairs local;
-  for (const auto& pair : pairs) (IsSharedSetting(pair.first) ? shared : local).push_back(pair);
-  if (shared.empty()) {
+  for (const auto& pair : pairs)
+    (whole_cluster && IsSharedSetting(pair.first) ? shared : local).push_back(pair);
+  const std::optional<std::string> password = commands::PasswordIn(pairs);
+  const auto set_password = [password](acl::Users& users) {
+    if (password) users.SetDefaultPassword(*password);
+    return std::string();
+  };
+  if (shared.empty() && !(password && config_.settings().cluster_enabled)) {
     const auto set = config_.Set(local);
+    if (set && password) return users_.Change(set_password, done);
     return done(set ? "" : set.error());
   }
   if (const auto tried = config_.Try(pairs); !tried) return done(tried.error());
   change_(
-      [this, shared](const DefinitionSet& present) -> DefinitionChanges {
+      [this, shared, set_password](const DefinitionSet& present) -> DefinitionChanges {
+        DefinitionChanges changes = users_.Edited(present, set_password);
+        if (shared.empty() || !changes) return changes;
         // A value may build on the one before, as that of client-output-buffer-limit does.
         const auto values = config_.Try(shared);
         if (!values) return tl::unexpected(values.error());
         for (const auto& [name, value] : *values) {
           if (value.size() > kValueBytesMax)
             return tl::unexpected(ConfigSetError(name, "the value is too long to be shared"));
+          changes->push_back(commands::ShareValue(name, value));
         }
-        return commands::ShareValues(present, *values, config_.Configured());
+        return changes;
       },
       [this, local, done](const std::string& error) {
         if (!error.empty() || local.empty()) return done(error);

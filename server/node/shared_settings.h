@@ -18,6 +18,7 @@
 namespace server {
 
 class LiveConfig;
+class NodeUsers;
 struct Settings;
 
 // A few digits of the hash of the first cluster-secret, which reveal little. Empty without one.
@@ -28,19 +29,19 @@ class SharedSettings {
   using Done = std::function<void(std::string error)>;
   using ChangeDefinitions = std::function<void(DefinitionEdit edit, Done done)>;
 
-  SharedSettings(LiveConfig& config, ChangeDefinitions change)
-      : config_(config), change_(std::move(change)) {}
+  SharedSettings(LiveConfig& config, NodeUsers& users, ChangeDefinitions change)
+      : config_(config), users_(users), change_(std::move(change)) {}
 
   // Applies the copy in the data directory, so that replicas do not evict or expire keys by other
   // rules until the control group answers.
   void Start(const DefinitionSet& copy) { Apply(copy); }
   void OnDefinitions(const DefinitionsPtr& all);
-  // Tells the other nodes what this node's configuration says. Call it on every tick. It does
-  // nothing while its inputs stay the same.
+  // Casts this node's votes. Call it on every tick. It does nothing while its inputs stay the same.
   void Record(const std::string& node, const Registry& registry);
 
-  // CONFIG SET for the whole cluster. Settings that are about one machine change only here.
-  void Set(const ConfigApi::Pairs& pairs, const Done& done);
+  // CONFIG SET. The password always changes on all nodes, and the shared settings do with
+  // `whole_cluster`. The other settings change only here.
+  void Set(const ConfigApi::Pairs& pairs, bool whole_cluster, const Done& done);
 
  private:
   struct Inputs {
@@ -62,14 +63,14 @@ class SharedSettings {
                                         const Members& members) const;
 
   LiveConfig& config_;
+  NodeUsers& users_;
   const ChangeDefinitions change_;
   DefinitionsPtr definitions_;  // Null until they are known.
-  // Later values were set while this node ran, so they are newer than its configuration.
-  uint64_t start_revision_ = UINT64_MAX;
-  std::map<std::string, uint64_t> seen_;  // The revision of each shared value, by name.
-  bool has_other_profile_ = false;        // Than the cluster.
-  bool recording_ = false;                // A change of the definitions is in progress.
-  std::optional<Inputs> recorded_at_;     // With these, Record found nothing to do.
+  // The shared values in force, with their revisions.
+  std::map<std::string, std::pair<std::string, uint64_t>> adopted_;
+  bool has_other_profile_ = false;     // Than the cluster.
+  bool recording_ = false;             // A change of the definitions is in progress.
+  std::optional<Inputs> recorded_at_;  // With these, Record found nothing to do.
 };
 
 }  // namespace server

@@ -3,25 +3,13 @@
 #include <algorithm>
 
 #include "server/platform/config/config.h"
+#include "server/platform/config/machine_settings.h"
 
 namespace backup {
 namespace {
 
-// Besides the settings of clusters, these depend on the machines or on the number of copies.
-constexpr std::string_view kSettingsOfMachines[] = {"maxmemory",
-                                                    "maxmemory-process",
-                                                    "maxmemory-clients",
-                                                    "maxclients",
-                                                    "repl-backlog-size",
-                                                    "tiering",
-                                                    "tiering-max-disk",
-                                                    "tiering-max-write-rate",
-                                                    "appendfsync",
-                                                    "save",
-                                                    "rdb-save",
-                                                    "stop-writes-on-bgsave-error",
-                                                    "min-replicas-to-write",
-                                                    "min-replicas-max-lag"};
+// These depend on the number of copies.
+constexpr std::string_view kSettingsOfCopies[] = {"min-replicas-to-write", "min-replicas-max-lag"};
 
 client::Words WordsOf(std::string_view line) {
   client::Words words;
@@ -123,8 +111,8 @@ SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& p
     const server::Setting* setting = server::FindSetting(line.substr(0, space));
     if (setting == nullptr || setting->when != server::When::kShared) {
       plan.notes.push_back("Not set, because it is no shared setting of this version: " + line);
-    } else if (server::IsClusterSetting(*setting) ||
-               std::ranges::count(kSettingsOfMachines, setting->name) > 0) {
+    } else if (server::IsClusterSetting(*setting) || server::DescribesMachine(setting->name) ||
+               std::ranges::count(kSettingsOfCopies, setting->name) > 0) {
       plan.notes.push_back("Not set, because it describes the old machines: " + line +
                            (line.ends_with(' ') ? "\"\"" : ""));
     } else if (AllHave(present, setting->name, line.substr(space + 1))) {

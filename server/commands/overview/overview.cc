@@ -9,6 +9,7 @@
 #include "server/call/access.h"
 #include "server/call/replies.h"
 #include "server/commands/docs/command_doc.h"
+#include "server/commands/file_records.h"
 #include "server/commands/observing/memory.h"
 #include "server/commands/overview/ask_nodes.h"
 #include "server/commands/overview/map_reply.h"
@@ -252,16 +253,20 @@ void WriteSharedSettings(const Settings& settings, resp::Writer& out) {
   }
 }
 
-// The users that ACL SETUSER would take out of the configuration's control for good. A single
-// server has none, because it reads its users again at each start.
+// The users that some node's configuration defines. A single server has none, because it reads its
+// users again at each start.
 std::vector<std::string> ConfiguredUsers(const Services& services) {
   std::vector<std::string> names;
   if (!services.settings().cluster_enabled) return names;
-  const acl::Users& users = *services.state.users;
-  const DefinitionsPtr definitions = services.state.counters.definitions.Get();
-  for (const auto& [name, user] : users.all()) {
-    if (name == acl::kDefaultUser && !NeedsPassword(users)) continue;
-    if (definitions->Find(std::string(kUserDefinitions) + name) == nullptr) names.push_back(name);
+  const commands::FileRecords records(*services.state.counters.definitions.Get());
+  const auto is_configured = [&records](std::string_view entry) {
+    return std::ranges::any_of(
+        records.nodes, [&](const auto& node) { return records.HasEntry(node.first, entry); });
+  };
+  for (const auto& [name, user] : services.state.users->all()) {
+    if (is_configured(std::string(kUserDefinitions) + name) ||
+        (name == acl::kDefaultUser && is_configured(commands::kPasswordEntry)))
+      names.push_back(name);
   }
   return names;
 }

@@ -15,6 +15,7 @@
 #include "server/call/replies.h"
 #include "server/commands/session/session_call.h"
 #include "server/commands/setting_definitions.h"
+#include "server/platform/config/setting_table.h"
 
 namespace server::commands {
 
@@ -23,6 +24,10 @@ void ConfigSetLocal(SessionCall& call) {
   if (given.size() % 2 != 0) return call.reply.Error(kSyntaxError);
   ConfigApi::Pairs pairs;
   for (size_t i = 0; i < given.size(); i += 2) pairs.emplace_back(given[i], given[i + 1]);
+  if (call.node.settings().cluster_enabled && PasswordIn(pairs)) {
+    return call.reply.Error(
+        "ERR All nodes have the same password: use CONFIG SET to change 'requirepass'");
+  }
   call.node.config.ConfigSet(std::move(pairs), /*whole_cluster=*/false, call.session.Defer());
 }
 

@@ -61,6 +61,10 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
 
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
 
+bool IsStoredByCluster(const Setting& setting) {
+  return setting.when == When::kShared || setting.name == "requirepass";
+}
+
 }  // namespace
 
 std::string ConfigSetError(std::string_view name, const std::string& why) {
@@ -456,7 +460,7 @@ void Config::LimitDefaultSegmentSize(int64_t bytes) {
 SettingValues Config::Configured() const {
   SettingValues values;
   for (const Setting& setting : AllSettings()) {
-    if (setting.when == When::kShared && configured_origins_[IndexOf(setting)] != Origin::kDefault)
+    if (IsStoredByCluster(setting) && configured_origins_[IndexOf(setting)] != Origin::kDefault)
       values.emplace(setting.name, FormatExactly(setting, configured_));
   }
   return values;
@@ -490,7 +494,7 @@ tl::expected<void, std::string> Config::Rewrite() {
   for (const NewLine& line : lines) {
     // The environment and the command line will override the file again.
     Origin& origin = configured_origins_[IndexOf(*line.setting)];
-    if (line.setting->when != When::kShared || origin > Origin::kFile) continue;
+    if (!IsStoredByCluster(*line.setting) || origin > Origin::kFile) continue;
     CopyValue(*line.setting, settings_, configured_);
     origin = Origin::kFile;
   }

@@ -71,8 +71,8 @@ class Config {
   // Takes the defaults that can drop keys from the cluster's profile instead of this node's.
   void FollowProfile(Profile profile);
   void LimitDefaultSegmentSize(int64_t bytes);  // Does nothing if wal-segment-size is set.
-  // The shared settings that the file, the environment or the command line names, with the values
-  // that they give. Only Rewrite changes them.
+  // The shared settings and `requirepass`, if the file, the environment or the command line names
+  // them, with the values that they give. Only Rewrite changes them.
   SettingValues Configured() const;
 
   // Returns each warning from Load and Set once. The caller logs them, because logging itself

@@ -1,4 +1,4 @@
-// A new password reaches the nodes of a cluster one after the other, and clients notice nothing.
+// All nodes of a cluster have the same password.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -34,27 +34,28 @@ void CheckAll(const Cluster& cluster, const std::string& password, bool accepted
 
 }  // namespace
 
-TEST_CASE("password: all nodes accept the old and the new one until the last node has it") {
+TEST_CASE("password: ACL SETUSER adds one on all nodes, and CONFIG SET leaves only its own") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
-  for (const uint16_t port : cluster.ports()) SetPassword(port, "old", "");
+  SetPassword(cluster.ports()[0], "old", "");
   CheckAll(cluster, "old", true);
-  for (const uint16_t port : cluster.ports()) {
-    SetPassword(port, "new", "old");
-    CheckAll(cluster, "new", true);
-    CheckAll(cluster, "old", port != cluster.ports().back());
-  }
-  CheckAll(cluster, "wrong", false);
+  Client admin(cluster.ports()[1]);
+  REQUIRE(admin.Call({"AUTH", "old"}) == "OK");
+  REQUIRE(admin.Call({"ACL", "SETUSER", "default", ">new"}) == "OK");
+  CheckAll(cluster, "new", true);
+  CheckAll(cluster, "old", true);
+  SetPassword(cluster.ports()[2], "new", "new");
+  CheckAll(cluster, "old", false);
+  CheckAll(cluster, "new", true);
 }
 
 TEST_CASE("password: a new one counts also where ACL SETUSER has changed the default user") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
-  for (const uint16_t port : cluster.ports()) SetPassword(port, "old", "");
+  SetPassword(cluster.ports()[0], "old", "");
   CheckAll(cluster, "old", true);
   Client admin(cluster.ports()[0]);
   REQUIRE(admin.Call({"AUTH", "old"}) == "OK");
-  // The definitions have all three passwords.
   REQUIRE(admin.Call({"ACL", "SETUSER", "default", "-debug"}) == "OK");
 
   cluster.RestartAll({"--requirepass", "new"});
@@ -75,7 +76,7 @@ TEST_CASE("password: the first one closes a default user that ACL SETUSER has ch
   CheckAll(cluster, "first", true);
 }
 
-TEST_CASE("password: all nodes of one Redis are closed while any has one") {
+TEST_CASE("password: CONFIG SET closes and opens all nodes of one Redis") {
   Cluster cluster;
   REQUIRE(cluster.WaitOk());
   cluster.RestartAll({"--cluster-view", "one-redis"});

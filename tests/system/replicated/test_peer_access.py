@@ -86,10 +86,10 @@ class PeerAccess(unittest.TestCase):
         self.seeded(0, *LOCKED)
         self.seeded(2, *LOCKED)
         self.settle()
-        self.seeded(1, *LOCKED)
-        self.settle()
         wait_until(lambda: not any(growing.fields(node, "INFO", password="old") for node in self.nodes.servers),
                    WAIT_SECONDS, "the old password has ended")
+        self.seeded(1, "--requirepass", "old")  # It has the key.
+        self.settle()
         self.assert_refused("--requirepass", "old")
 
     def test_a_revoked_or_restricted_password_admits_no_node(self) -> None:
@@ -133,6 +133,15 @@ class PeerAccess(unittest.TestCase):
             self.seeded(number, *users)
         self.wait_protected()
         self.assert_refused()
+
+    def test_requirepass_protects_the_links_if_no_users_password_does(self) -> None:
+        users = "--user default off --user app on >app +get".split()
+        for number in range(2):
+            self.seeded(number, *users, *LOCKED)
+        self.wait_protected()
+        self.assert_refused(*users)
+        self.seeded(2, *users, *LOCKED)
+        self.wait_protected()
 
     def test_proofs_can_be_turned_off_and_on(self) -> None:
         first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
@@ -189,85 +198,6 @@ class PeerAccess(unittest.TestCase):
         self.wait_protected()
         self.assert_refused()
         self.assertNotIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
-
-    def test_an_edit_of_a_loaded_aclfile_counts_at_the_next_start(self) -> None:
-        file = pathlib.Path(self.nodes.directory, "users.acl")
-        default = f"user default on >{PASSWORD} ~* &* +@all\n"
-        file.write_text(default + "user gone on >a\nuser changed on >b\nuser kept on >c\n")
-        for number in range(2):
-            self.seeded(number, "--aclfile", str(file))
-        self.settle()
-        first, other = self.nodes.servers
-        call(first, "ACL", "LOAD")
-        for rule in ">brief", "<brief":  # ACL SAVE between the two would write the edited line.
-            call(first, "ACL", "SETUSER", "kept", rule)
-        edited = default + "user changed on >new\nuser kept on >c >brief\n"
-        for text, has_user in ("", True), (edited, False), (edited + "user gone on >a\n", True):
-            file.write_text(text)
-            first.stop()
-            first.start()
-            self.settle()
-            wait_until(lambda: (b"gone" in call(other, "ACL", "USERS")) == has_user, WAIT_SECONDS, "the edit counts")
-            self.assertIsNone(other.answers("PING"))
-        self.assertEqual(other.call("AUTH", "kept", "c"), "OK")
-        self.assertRaises(resp.ReplyError, other.call, "AUTH", "kept", "brief")
-        self.assertEqual(other.call("AUTH", "changed", "new"), "OK")
-
-    def test_a_saved_aclfile_is_no_edit(self) -> None:
-        files = [pathlib.Path(self.nodes.directory, f"{number}.acl") for number in range(2)]
-        for number, file in enumerate(files):
-            file.write_text(f"user default on >{PASSWORD} ~* &* +@all\nuser app on >a\n")
-            self.seeded(number, "--aclfile", str(file))
-        self.settle()
-        first, other = self.nodes.servers
-        for command in "SETUSER app <a >leaked", "SAVE", "SETUSER app <leaked >a":
-            call(first, "ACL", *command.split())
-        first.stop()
-        first.start()
-        self.settle()
-        call(first, "ACL", "SETUSER", "later")  # It follows the changes of the start.
-        self.assertEqual([other.answers("AUTH", "app", each) for each in ("a", "leaked")], ["OK", None])
-
-    def test_a_password_that_leaves_the_configuration_is_revoked_in_a_stored_user(self) -> None:
-        def restart(*user: str) -> list[server.Server]:
-            for node in self.nodes.servers:
-                node.stop()
-            nodes = [self.seeded(number, *LOCKED, *user) for number in range(2)]
-            self.settle()
-            return nodes
-
-        def lets_in(node: server.Server, password: str) -> bool:
-            return node.answers("AUTH", "app", password) == "OK"
-
-        app = ("--user", "app", "on", ">revoked")
-        first, _ = restart(*app, ">old")
-        call(first, "ACL", "SETUSER", "app", "<revoked")
-        for user, accepted in ((*app, ">new"), ["new"]), ((*app, ">new", "+ping"), ["new"]), ((), []):
-            for node in restart(*user):
-                wait_until(lambda: [each for each in ("revoked", "old", "new") if lets_in(node, each)] == accepted,
-                           WAIT_SECONDS, "the edit counts, and revives no password")
-
-    def test_an_edit_of_rights_counts_after_a_command_has_changed_the_password(self) -> None:
-        def restart(number: int, rights: str) -> server.Server:
-            node = self.seeded(number, *LOCKED, *app, rights)
-            self.settle()
-            call(node, "ACL", "SETUSER", "later")  # It follows the changes of the start.
-            return node
-
-        def rights_at(node: server.Server) -> bytes:
-            self.assertEqual([node.answers("AUTH", "app", each) for each in ("old", "new")], [None, "OK"])
-            (line,) = [each for each in call(node, "ACL", "LIST") if each.startswith(b"user app ")]
-            return line.split()[-1]
-
-        app = ("--user", "app", "on", ">old")
-        first, other = [self.seeded(number, *LOCKED, *app, "+@all") for number in range(2)]
-        self.settle()
-        call(first, "ACL", "SETUSER", "app", "<old", ">new")
-        for rights in "+@write", "+@all", "+@read":
-            first = restart(0, rights)
-            wait_until(lambda: rights_at(other) == rights.encode(), WAIT_SECONDS, "the edit counts")
-        call(first, "ACL", "SETUSER", "app", "+@all")
-        self.assertEqual(rights_at(restart(1, "+@read")), b"+@all")  # It is the same edit.
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_grown_cluster_upgrades(self) -> None:

@@ -91,19 +91,19 @@ class SharedSettings(ThreeNodes):
         self.configure(second, "UNSET", "timeout")
         self.expect("timeout", "5000", "200", "300", "0")
 
-    def test_an_edited_file_wins_at_the_restart(self) -> None:
+    def test_an_edited_file_wins_once_on_all_nodes(self) -> None:
         self.form(*[f"{POLICY} allkeys-lru"] * 3, view="cluster-view forwarding\npartitions 2")
         first, second, third = self.nodes
         self.configure(first, "SET", POLICY, "volatile-ttl")
         self.restart(second)
         self.expect(POLICY, "volatile-ttl", "volatile-ttl", "volatile-ttl")
         self.restart(first, f"{POLICY} allkeys-lfu")
-        self.expect(POLICY, "allkeys-lfu", "volatile-ttl", "volatile-ttl")
-        self.assertEqual(third.call("CONFIG", "SHARED"), [POLICY.encode(), b"volatile-ttl"])
-        for node in second, third:
-            self.restart(node, f"{POLICY} allkeys-lfu")
-        self.eventually(lambda: first.answers("CONFIG", "SHARED"), [])
         self.expect(POLICY, "allkeys-lfu", "allkeys-lfu", "allkeys-lfu")
+        self.assertEqual(third.call("CONFIG", "SHARED"), [POLICY.encode(), b"allkeys-lfu"])
+        self.configure(first, "SET", POLICY, "volatile-ttl")
+        for node in second, third:  # It is the same edit.
+            self.restart(node, f"{POLICY} allkeys-lfu")
+        self.expect(POLICY, "volatile-ttl", "volatile-ttl", "volatile-ttl")
 
         # A file that CONFIG REWRITE has changed is older than the next CONFIG SET.
         self.configure(second, "SET", POLICY, "volatile-lru")
@@ -114,6 +114,18 @@ class SharedSettings(ThreeNodes):
         self.expect(POLICY, "noeviction", "noeviction", "noeviction")
         self.configure(third, "UNSET", POLICY)
         self.expect(POLICY, "allkeys-lfu", "volatile-lru", "allkeys-lfu")
+
+    def test_an_edit_of_a_machines_setting_stays_on_its_node(self) -> None:
+        self.form("maxclients 100", "maxclients 200", "maxclients 300")
+        first, second, _ = self.nodes
+        self.restart(first, "maxclients 400")
+        self.configure(first, "SET", "hz", 20)  # It follows the changes of the start.
+        self.expect("maxclients", "400", "200", "300")
+        self.configure(second, "SET", "maxclients", 500)
+        self.restart(first)
+        self.restart(second, "maxclients 600")
+        self.configure(second, "SET", "hz", 30)
+        self.expect("maxclients", "500", "600", "500")
 
     def test_what_is_refused_or_stays_on_one_node(self) -> None:
         self.form("", "", "", view="cluster-view forwarding\npartitions 2\ncluster-election-wait 30000")
