@@ -70,9 +70,9 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(nightly.memory 7200 ${memory_check})
 endif()
 
-foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access users
+foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
         overload replica_reads resizing search search_commands search_examples search_options sentinel settings spanning
-        spanning_scripts statistics streams survivors together views aggregations session_steps slot_maps)
+        spanning_scripts statistics streams survivors together users views aggregations session_steps slot_maps)
   loom_test(replicated.${area} 300 ${python} tests/system/replicated/test_${area}.py ${server})
 endforeach()
 # The cases that need no particular shape, in one that no other test has.

@@ -32,7 +32,8 @@ cluster:
   existingSecret: null
 
 auth:
-  # Empty means a random password, which upgrades keep.
+  # Empty means a random password, which upgrades keep. A new one ends the old one with the first
+  # pod, so send `ACL SETUSER default >NEW` and switch the clients before you set it.
   password: ""
   # A Secret with the key `password`, instead of the chart's own.
   existingSecret: ""

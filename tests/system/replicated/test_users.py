@@ -134,6 +134,7 @@ class Statements(Nodes):
         self.expect("default", "new")
 
     def test_a_single_server_takes_the_same_requirepass_again(self) -> None:
+        self.nodes = self.enterContext(growing.Nodes(sys.argv[1], []))
         node = self.nodes.make(0, "--requirepass", "old", "--user", *ADMIN.split()[1:]).start()
         self.expect("default", "old")
         call(node, "ACL", "SETUSER", "default", ">other")
