@@ -102,6 +102,7 @@ std::string DescribeSetting(const Setting& setting) {
 
 std::string_view DescribeWhen(const Setting& setting) {
   if (setting.when == When::kShared) return "yes, shared";
+  if (setting.name == "requirepass") return "yes, all nodes";
   return setting.when == When::kAnyTime ? "yes, per node" : "no";
 }
 

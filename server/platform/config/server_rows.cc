@@ -104,8 +104,7 @@ std::vector<Setting> AccessRows() {
       {"protected-mode", When::kAnyTime, "yes", BoolKind{&Settings::protected_mode},
        "Accept only clients on this machine while the user `default` has no password."},
       {"requirepass", When::kAnyTime, "", TextKind{&Settings::requirepass},
-       "Password of the user `default`, as whom clients start. In a cluster, a change applies to "
-       "all nodes."},
+       "Password of the user `default`, as whom clients start."},
       {"user",
        When::kAtStart,
        "",
