@@ -110,6 +110,8 @@ std::vector<Deferred> PartitionHost::Close() {
 
 void PartitionHost::OnMessage(raft::NodeId from, const raft::Message& message) {
   if (!partition_.started() || isolated_mark) return;  // Raft resends dropped messages.
+  if (lost() && !state().IsLeader()) return;           // The end of its log has been reported.
+  if (snapshots_.committing() && raft::TermOf(message) > core().term()) return;
   // Waiting commands need a Flush, because the message may renew the lease.
   const bool is_idle = !deferred_.has_waiting() && !active_mark && partition_.idle();
   if (is_idle && replica().TakeQuietly(partition_.monotonic_ms(), from, message)) return;

@@ -40,7 +40,9 @@ struct CheckpointSaver::Running {
   bool full = false;
   bool finishing = false;
   bool aborted = false;
-  bool has_declined = false;  // See storage::PlacingWriter.
+  bool is_early = false;           // See IngestEarly.
+  std::optional<Result> ingested;  // It is on disk, and waits for the commit.
+  bool has_declined = false;       // See storage::PlacingWriter.
   uint64_t started_ns = base::ReadAwakeNs();
 
   // The worker calls these.
@@ -161,8 +163,8 @@ void CheckpointSaver::SetPreserved(size_t bytes) {
 }
 
 bool CheckpointSaver::Advance(size_t bytes_max) {
-  if (running_ == nullptr || !ApplyRelocations(kRelocationsAtOnce) || running_->finishing)
-    return false;
+  if (running_ == nullptr || !ApplyRelocations(kRelocationsAtOnce)) return false;
+  if (running_->finishing && !running_->ingested) return false;
   SetPreserved(running_->capture->preserved_bytes());
   if (pace_ != Pace::kUsual)
     bytes_max = std::max(bytes_max, std::min(4 * bytes_max, kHurriedSliceBytes));
@@ -175,14 +177,39 @@ bool CheckpointSaver::Advance(size_t bytes_max) {
   record_memory_.ShrinkTo(0);
   // Wait for the captured entry to commit: until then another leader may replace it.
   const raft::Position captured = running_->info.snapshot.last;
-  if (partition_.commit() < captured.index) return false;
+  if (uncommitted()) {
+    if (running_->is_early && !running_->finishing) FinishAndIngest();
+    return false;
+  }
   const std::optional<raft::Term> term = state_.TermAt(captured.index);
   if (term && *term != captured.term) {
     Abort();  // Another leader replaced the entry. Only this checkpoint is affected.
-    return false;
+  } else if (running_->ingested) {
+    End(*running_->ingested);
+  } else {
+    FinishAndIngest();
   }
-  FinishAndIngest();
   return false;
+}
+
+std::optional<raft::Position> CheckpointSaver::uncommitted() const {
+  if (!running() || partition_.commit() >= running_->info.snapshot.last.index) return std::nullopt;
+  return running_->info.snapshot.last;
+}
+
+bool CheckpointSaver::IngestEarly() {
+  running_->is_early = true;
+  return running_->ingested.has_value();
+}
+
+bool CheckpointSaver::ingests_early() const { return running() && running_->is_early; }
+
+// The checkpoint may have replaced the newest one.
+void CheckpointSaver::AbandonIfEarly() {
+  if (!running_->is_early || !running_->finishing) return;
+  abandoned_ = running_->info.snapshot.last;
+  newest_ = {};
+  MarkDamaged();
 }
 
 void CheckpointSaver::FinishAndIngest() {
@@ -211,7 +238,8 @@ void CheckpointSaver::FinishAndIngest() {
         result.keys = run->info.keys;
         result.bytes = run->bytes;
         result.duration_ms = (base::ReadAwakeNs() - run->started_ns) / 1'000'000;
-        End(std::move(result));
+        if (!run->is_early || !run->status) return End(std::move(result));
+        run->ingested = std::move(result);
       });
 }
 
@@ -222,7 +250,10 @@ void CheckpointSaver::End(Result result) {
     if (has_placed) running_->capture->Succeed();
     if (running_->has_declined) state_.keyspace().tier().set_adopted(false);
     newest_ = result.last;
+    abandoned_.reset();
     if (running_->full) full_next_ = damaged_ = false;
+  } else {
+    AbandonIfEarly();
   }
   running_->capture.reset();
   running_.reset();
@@ -239,11 +270,12 @@ void CheckpointSaver::Abort() {
 }
 
 void CheckpointSaver::AbortUncommitted() {
-  if (running() && partition_.commit() < running_->info.snapshot.last.index)
+  if (uncommitted())
     Discard(Outcome::kAborted, "no majority has confirmed this node's latest writes");
 }
 
 void CheckpointSaver::Discard(Outcome outcome, std::string reason) {
+  AbandonIfEarly();
   running_->aborted = true;
   running_->capture.reset();
   SetPreserved(0);

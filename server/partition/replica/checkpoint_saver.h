@@ -48,6 +48,16 @@ class CheckpointSaver {
   bool is_behind() const { return pace_ == Pace::kBehind; }
   size_t preserved_bytes() const { return preserved_bytes_; }  // At the last Advance.
 
+  // The position of the running checkpoint, while that entry is not committed.
+  std::optional<raft::Position> uncommitted() const;
+  // Puts the running checkpoint on disk without waiting for the commit, and returns true once it is
+  // there. It keeps running until the commit, so only a snapshot can read it before. A replica with
+  // a log must not call this: its next start would take the entry for committed.
+  bool IngestEarly();
+  bool ingests_early() const;
+  // Whether such a checkpoint was aborted at this position. It must not be loaded.
+  bool IsAbandoned(const raft::Position& last) const { return last == abandoned_; }
+
   // Whether the checkpoint waits, or has failed, for the memory of a long record that is gone.
   bool LacksMemoryNeedlessly() const;
   // Discards the running checkpoint, because a truncation or snapshot has replaced its state.
@@ -92,6 +102,7 @@ class CheckpointSaver {
   void WriteSlice(storage::CaptureSlice slice);
   void FinishAndIngest();
   void End(Result result);
+  void AbandonIfEarly();
   void Discard(Outcome outcome, std::string reason);
 
   Partition& partition_;
@@ -106,6 +117,7 @@ class CheckpointSaver {
   std::shared_ptr<Running> running_;  // Shared with the worker during a step.
   std::optional<Result> result_;
   raft::Position newest_;
+  std::optional<raft::Position> abandoned_;
   Placing placing_;
   bool full_next_ = false;
   bool damaged_ = false;

@@ -123,6 +123,8 @@ void ReplicaRecovery::OnReloaded(LoadedCheckpoint& loaded, const Omissions& omis
     return status_.Lose("cannot load its checkpoint: " + loaded.error);
   }
   if (!state_.replica().rebuilding()) return;  // A snapshot was installed meanwhile.
+  if (saver_->IsAbandoned(loaded.snapshot.last))
+    return status_.Lose("has only a checkpoint of entries that were not committed");
   if (loaded.needed_bytes != 0)
     return shortage_.Begin(loaded.needed_bytes, std::move(loaded.largest));
   if (!loaded.keyspace) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "raft/core/quorum.h"
 #include "server/memory/replica/memory_shortage.h"
 #include "server/partition/replica/replica_id.h"
 
@@ -33,6 +34,8 @@ void Snapshots::Tick(uint64_t monotonic_ms) {
   if (receiver_) receiver_->Tick(monotonic_ms);
   DropKeptIfUseless();
   DropLateReceiver();
+  // The snapshot may be on disk, where it would pass for committed.
+  if (committing() && !receiver_) status_.Lose("cannot install a snapshot that its leader awaits");
 }
 
 // A sender cannot be destroyed inside its own callback, so it stays until the next call of this.
@@ -71,6 +74,37 @@ bool Snapshots::LogReachesCheckpoint() const {
   return newest.index != 0 && log.TermAt(newest.index) == newest.term;
 }
 
+// Whether the entry is committed as soon as the follower has it, and cannot be without a snapshot.
+bool Snapshots::CommitsOnlyWith(raft::NodeId follower, raft::Index index) const {
+  const raft::Core& core = state_.core();
+  const auto progress = [&](raft::NodeId id) {
+    return std::ranges::find(core.followers(), id, &raft::Progress::id);
+  };
+  const auto follows_log = [&](raft::NodeId id) {
+    return id == core.id() ||
+           (core.IsActive(id) && progress(id)->state == raft::Progress::State::kReplicate);
+  };
+  const auto will_have_it = [&](raft::NodeId id) {
+    return id == follower || (id == core.id() ? core.log().stored() : progress(id)->match) >= index;
+  };
+  return !raft::IsQuorum(core.configuration(), follows_log) &&
+         raft::IsQuorum(core.configuration(), will_have_it);
+}
+
+// A checkpoint waits for a commit, which may wait for the follower that needs the checkpoint. The
+// snapshot then replicates the entries, as an append would. Returns true once it can be sent.
+bool Snapshots::PrepareUncommitted(raft::NodeId follower) {
+  const std::optional<raft::Position> last = saver_->uncommitted();
+  if (logged_ || !last || !CommitsOnlyWith(follower, last->index)) return false;
+  if (last->term == state_.term()) return saver_->IngestEarly();
+  // Copies commit only an entry of the present term. Raft paper §5.4.2.
+  if (state_.executed() >= state_.core().first_own()) {
+    saver_->Abort();
+    checkpoint_wanted_ = true;
+  }
+  return false;
+}
+
 // A move adds a replica on a node that had none. It is less urgent than restoring a replica.
 bool Snapshots::IsMove(raft::NodeId follower) const {
   const raft::Configuration& members = state_.core().configuration();
@@ -94,8 +128,9 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
   if (!IsMove(follower) && !permit_.Admit()) {
     return state_.replica().SnapshotSent(follower, false);
   }
-  checkpoint_wanted_ = saver_->damaged() || (!logged_ && !LogReachesCheckpoint());
-  if (checkpoint_wanted_) {
+  const bool is_early = saver_->ingests_early();
+  checkpoint_wanted_ = !is_early && (saver_->damaged() || (!logged_ && !LogReachesCheckpoint()));
+  if ((checkpoint_wanted_ || is_early) && !PrepareUncommitted(follower)) {
     retention_.HoldLogFor(follower, state_.executed());
     return state_.replica().SnapshotSent(follower, false);
   }
@@ -103,7 +138,7 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
     return state_.replica().SnapshotSent(follower, false);
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
-  retention_.HoldLogFor(follower, saver_->newest().index);
+  retention_.HoldLogFor(follower, (is_early ? *saver_->uncommitted() : saver_->newest()).index);
   // A follower that has the log must not exchange its intact values for lost ones.
   const bool may_lack_values =
       !is_repair && !status_.owner().NodeLacks(NodeOf(follower), Feature::kUnreadable);
@@ -214,12 +249,12 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
                   .term = term, .transfer = transfer, .sequence = sequence, .accepted = accepted});
     status_.RequestFlush();
   };
-  if (receiver_ && receiver_->Continues(chunk)) return receiver_->OnChunk(chunk);
+  if (receiver_ && receiver_->Continues(chunk)) return Receive(chunk);
   // Ignore a resend of the snapshot being loaded. A refusal would trigger another resend at once.
   if (loading_index_ != 0 && chunk.info.last.index == loading_index_) return;
   // The log may continue from that snapshot or from the kept checkpoint, and make this one
   // needless.
-  if (loading() || kept_) {
+  if (loading() || committing() || kept_) {
     refuse_ignored_ = [reply] { reply(0, false); };
     return;
   }
@@ -239,7 +274,12 @@ void Snapshots::OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk) {
   receiver_ = std::make_unique<SnapshotReceiver>(
       state_, *store_, executor_, chunk, reply,
       [this](const raft::SnapshotInfo& info) { InstallReceived(info); }, saver_->placing().places);
+  Receive(chunk);
+}
+
+void Snapshots::Receive(const raft::SnapshotChunk& chunk) {
   receiver_->OnChunk(chunk);
+  if (chunk.done && !receiver_->failed()) arrived_index_ = chunk.info.last.index;
 }
 
 void Snapshots::RefuseIgnored() {
@@ -354,6 +394,7 @@ void Snapshots::DropLateReceiver() {
 
 void Snapshots::Install(std::unique_ptr<storage::Keyspace> keyspace,
                         const raft::SnapshotInfo& info) {
+  if (status_.lost()) return;  // It would acknowledge entries beyond its reported end.
   if (saver_) {
     saver_->Abort();
     saver_->set_newest(info.last);

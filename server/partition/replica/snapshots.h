@@ -55,6 +55,9 @@ class Snapshots {
   void StopReceiving() { receiver_.reset(); }
   // Whether a received snapshot is on disk but not yet in memory.
   bool loading() const { return loading_index_ != 0; }
+  // Whether a snapshot has arrived whose last entry only its installation will commit. Until then
+  // the replica must stay in its term, or it could elect a leader without that entry.
+  bool committing() const { return arrived_index_ > state_.core().known_commit(); }
   void Install(std::unique_ptr<storage::Keyspace> keyspace, const raft::SnapshotInfo& info);
   // Under maxmemory-process or for a repair, frees a follower's keyspace and returns true. The
   // caller must then load a checkpoint: two copies of a partition may not fit.
@@ -62,6 +65,9 @@ class Snapshots {
 
  private:
   bool LogReachesCheckpoint() const;
+  bool CommitsOnlyWith(raft::NodeId follower, raft::Index index) const;
+  bool PrepareUncommitted(raft::NodeId follower);
+  void Receive(const raft::SnapshotChunk& chunk);
   bool MayNeedSnapshot(raft::NodeId follower) const;
   bool IsMove(raft::NodeId follower) const;
   void OnSent(raft::NodeId follower, bool ok);
@@ -98,6 +104,7 @@ class Snapshots {
   std::unique_ptr<SnapshotReceiver> receiver_;
   uint64_t chunk_ms_ = 0;  // When the last chunk arrived.
   raft::Index last_before_transfer_ = 0;
+  raft::Index arrived_index_ = 0;  // Of the last snapshot whose chunks have all arrived.
   raft::Index loading_index_ = 0;
   std::function<void()> refuse_ignored_;  // Ends a transfer that has begun meanwhile.
   std::optional<raft::SnapshotInfo> kept_;

@@ -144,6 +144,20 @@ std::string Invariants::CheckEntry(Group& group, const raft::Core& core, raft::I
   return "";
 }
 
+// A follower that commits a snapshot does so before its leader, and has not seen the entries.
+void Invariants::CommitBefore(Group& group, raft::Position last, raft::Term committed_in) {
+  std::vector<Committed> entries;
+  for (; last.index > group.committed.size() + 1; --last.index) {
+    if (last.index >= group.proposed.size()) return;
+    const std::vector<Proposed>& proposed = group.proposed[last.index];
+    const auto entry = std::ranges::find(proposed, last.term, &Proposed::term);
+    if (entry == proposed.end()) return;
+    last.term = entry->term_before;
+    entries.push_back({last.term, committed_in});
+  }
+  group.committed.insert(group.committed.end(), entries.rbegin(), entries.rend());
+}
+
 // State machine safety (§5.4.3): one entry is committed at each index, for ever.
 std::string Invariants::CheckCommit(Group& group, WatchedReplica& replica) {
   const raft::Core& core = replica.host->core();
@@ -153,6 +167,7 @@ std::string Invariants::CheckCommit(Group& group, WatchedReplica& replica) {
     const std::optional<raft::Term> term = TermAt(group, replica, index);
     if (!term) continue;  // Below a snapshot.
     if (index > group.committed.size()) {
+      if (index == core.log().base().index) CommitBefore(group, {*term, index}, core.term());
       if (index != group.committed.size() + 1) return "a commit left out an entry";
       group.committed.push_back({*term, core.term()});
       world_.Count("raft: entries committed");

@@ -59,6 +59,7 @@ class Invariants {
   std::string CheckLeader(Group& group, NodeMachine& node, WatchedReplica& replica);
   std::string CheckLog(Group& group, WatchedReplica& replica);
   std::string CheckEntry(Group& group, const raft::Core& core, raft::Index index);
+  static void CommitBefore(Group& group, raft::Position last, raft::Term committed_in);
   std::string CheckCommit(Group& group, WatchedReplica& replica);
 
   World& world_;
