@@ -38,6 +38,7 @@ struct ClusterEvents {
   // These forward to ReplicaKeeper.
   std::function<std::vector<LostReplica>()> lost;
   std::function<std::vector<StrandedReplica>()> stranded = nullptr;  // Optional.
+  std::function<LogEnds()> log_ends = nullptr;                       // Optional.
   std::function<size_t()> replicas;  // Optional. ReplicaKeeper::replica_count.
   std::function<void(uint32_t partition, uint64_t revision)> settled;
 

@@ -308,6 +308,7 @@ http::ReadyFacts Membership::ReadyFacts() const {
       std::ranges::count(registry->nodes, RegistryNode::State::kDead, &RegistryNode::state));
   facts.is_redundant = facts.expected_count < registry->replication_factor ||
                        cluster_->healer().status().under_replicated == 0;
+  facts.is_settled = cluster_->healer().AreReplicasFilled();
   AddPeers(cluster_->nodes(), shards_.size(), facts);
   AddPlacement(*registry, storage_.self(), facts);
   if (settings_.rebalance_max_moves == 0) facts.short_partitions = 0;  // They get no replicas.
@@ -333,6 +334,7 @@ ClusterEvents Membership::MakeEvents() {
                [partition, to](Shard& shard) { TransferLeadership(shard.hosts(), partition, to); });
   };
   events.lost = [this] { return LostReplicas(); };
+  events.log_ends = [this] { return replicas_.keeper()->log_ends(); };
   events.stranded = [this] { return replicas_.keeper()->stranded(); };
   events.replicas = [this] { return replicas_.keeper()->replica_count(); };
   events.definitions = [this] { return definitions_.revision(); };

@@ -40,6 +40,15 @@ void NodeReplicas::SetRegistry(const Registry& registry) {
   keeper_->SetRegistry(registry);
 }
 
+// Without its log, nothing shows what the replica has acknowledged.
+void NodeReplicas::OnUnloadable(uint32_t partition, const std::string& reason) {
+  const auto* log = storage_.FindRecovered(partition);
+  const bool is_log_gone =
+      HasLog(partition) && (log == nullptr || (!log->corrupt && log->hard_state.term == 0));
+  const raft::Position last = storage_.LastOnDisk(partition);
+  keeper_->OnLost(partition, reason, last, is_log_gone ? kUnknownPosition : last);
+}
+
 void NodeReplicas::OnConcluded(uint32_t partition, const raft::Position& last) {
   storage_.OnConcluded(partition);
   concluded_.insert(partition);
@@ -97,8 +106,7 @@ void NodeReplicas::Open(uint32_t partition, raft::NodeId replica,
                         const std::vector<raft::NodeId>& founders, bool recreated) {
   assert(shards_.IsCurrent(0));  // It must not overtake an earlier wipe.
   concluded_.erase(partition);
-  const Replicas::Files files{.store = &storage_.store(),
-                              .logged = settings_.appendonly || partition == kControlGroup};
+  const Replicas::Files files{.store = &storage_.store(), .logged = HasLog(partition)};
   PartitionHost::Options options = OptionsOf(partition, replica, founders);
   options.recreated = recreated;
   if (offers_.contains(partition)) options.kept = warm_.at(partition);

@@ -27,6 +27,7 @@ class NodeReplicas {
   bool MakeKeeper();
   void Stop() { keeper_.reset(); }
   void SetRegistry(const Registry& registry);
+  void OnUnloadable(uint32_t partition, const std::string& reason);  // Needs the keeper.
   void OnConcluded(uint32_t partition, const raft::Position& last);
   // The partitions whose checkpoint holds their whole log. Set those of the last process before
   // MakeKeeper.
@@ -38,6 +39,9 @@ class NodeReplicas {
 
  private:
   ReplicaKeeper::Events KeeperEvents();
+  bool HasLog(uint32_t partition) const {
+    return settings_.appendonly || partition == kControlGroup;
+  }
   bool Save(const std::vector<ReplicaKeeper::Record>& records);
   void Open(uint32_t partition, raft::NodeId replica, const std::vector<raft::NodeId>& founders,
             bool recreated = false);

@@ -81,12 +81,25 @@ void ReplicaReports::OnLeader(uint32_t partition, raft::NodeId leader, raft::Ter
   });
 }
 
-void ReplicaReports::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
-  Post([this, partition, reason, last] {
-    if (ReplicaKeeper* keeper = replicas_.keeper()) return keeper->OnLost(partition, reason, last);
-    // A single server has no peer to restore it.
-    shutdown_.Abort("partition " + std::to_string(partition) + " " + reason);
+void ReplicaReports::OnLost(uint32_t partition, const std::string& reason, raft::Position last,
+                            raft::Position log_end) {
+  Post([this, partition, reason, last, log_end] {
+    if (ReplicaKeeper* keeper = replicas_.keeper())
+      return keeper->OnLost(partition, reason, last, log_end);
+    Abort(partition, reason);
   });
+}
+
+void ReplicaReports::OnUnloadable(uint32_t partition, const std::string& reason) {
+  Post([this, partition, reason] {
+    if (replicas_.keeper() != nullptr) return replicas_.OnUnloadable(partition, reason);
+    Abort(partition, reason);
+  });
+}
+
+// A single server has no peer to restore a lost replica.
+void ReplicaReports::Abort(uint32_t partition, const std::string& reason) {
+  shutdown_.Abort("partition " + std::to_string(partition) + " " + reason);
 }
 
 void ReplicaReports::OnSettled(uint32_t partition, raft::Term term, uint64_t revision) {

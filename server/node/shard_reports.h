@@ -51,7 +51,9 @@ class ReplicaReports final : public ReplicaEvents {
       : shards_(shards), membership_(membership), replicas_(replicas), shutdown_(shutdown) {}
 
   void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) override;
-  void OnLost(uint32_t partition, const std::string& reason, raft::Position last) override;
+  void OnLost(uint32_t partition, const std::string& reason, raft::Position last,
+              raft::Position log_end) override;
+  void OnUnloadable(uint32_t partition, const std::string& reason) override;
   void OnSettled(uint32_t partition, raft::Term term, uint64_t revision) override;
   void OnRecreated(uint32_t partition) override;
   void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) override;
@@ -62,6 +64,7 @@ class ReplicaReports final : public ReplicaEvents {
 
  private:
   void Post(std::function<void()> task);
+  void Abort(uint32_t partition, const std::string& reason);
   // Returns null unless the reports of this partition's replica matter to the cluster.
   Cluster* ClusterFor(uint32_t partition) const;
 

@@ -21,8 +21,12 @@ class ReplicaEvents {
   virtual ~ReplicaEvents() = default;
   virtual void OnLeader(uint32_t partition, raft::NodeId leader, raft::Term term) = 0;
   // The replica may have forgotten a promise. `last` is the end of what is left on disk, or
-  // kUnknownPosition. PartitionHost::Owner describes the next four.
-  virtual void OnLost(uint32_t partition, const std::string& reason, raft::Position last) = 0;
+  // kUnknownPosition. So is `log_end`, unless the replica has acknowledged nothing beyond it.
+  virtual void OnLost(uint32_t partition, const std::string& reason, raft::Position last,
+                      raft::Position log_end) = 0;
+  // The replica is lost before it has started, so its files are as they were.
+  virtual void OnUnloadable(uint32_t partition, const std::string& reason) = 0;
+  // PartitionHost::Owner describes the next four.
   virtual void OnSettled(uint32_t partition, raft::Term term, uint64_t revision) = 0;
   virtual void OnRecreated(uint32_t partition) = 0;
   virtual void OnStranded(uint32_t partition, const std::optional<Stranded>& stranded) = 0;

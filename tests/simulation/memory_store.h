@@ -39,6 +39,8 @@ class MemoryStore final : public storage::CheckpointStore {
     const auto found = images_.find(partition);
     return found == images_.end() ? nullptr : &found->second;
   }
+  // A reader then finds fewer keys than the checkpoint should have.
+  void Damage(storage::PartitionId partition) { ++images_.at(partition).info.keys; }
   size_t ingested() const { return ingested_; }
   uint64_t bytes_written() const { return bytes_written_; }
 

@@ -148,7 +148,12 @@ class CacheRestarts {
       if (further && IsInEveryQuorum(replica, state->members)) heir = replica;
     }
     if (heir != raft::kNobody) return Restart(partition, heir, "from its replica on ");
-    if (remains->gone.empty() || remains->may_return || MayElect(partition, *remains)) return;
+    if (remains->gone.empty() || MayElect(partition, *remains)) return;
+    for (const auto& [replica, state] : remains->survivors) {
+      if (IsComplete(partition, replica, *state))
+        return Restart(partition, replica, "from its replica on ");
+    }
+    if (remains->may_return) return;
     GroupPlacement& placement = round_.next().placements[partition];
     const raft::NodeId home = HomeFor(placement);
     const std::optional<raft::NodeId> fresh = placement.NextReplicaOn(home);
@@ -212,6 +217,18 @@ class CacheRestarts {
       }
     }
     return remains;
+  }
+
+  // Whether the replica would win an election with the votes of lost ones, whose logs have ended.
+  // It then has every committed entry, and no quorum can form without it. Raft paper §5.4.1.
+  bool IsComplete(uint32_t partition, raft::NodeId replica, const Stranded& state) const {
+    const auto would_vote = [&](raft::NodeId voter) {
+      if (voter == replica) return true;
+      const NodeFacts* facts = ConnectedFacts(round_, voter);
+      const auto end = facts == nullptr ? std::nullopt : facts->healing.LogEndOf(partition, voter);
+      return end && *end <= state.last;
+    };
+    return state.members.IsVoter(replica) && raft::IsQuorum(state.members, would_vote);
   }
 
   // A node has one replica of a partition at a time. The successor may have left the placement.
@@ -298,7 +315,9 @@ bool HealsWithMisses(const Round& round) {
 }
 
 bool ContinuesFromFiles(const Round& round, uint32_t partition) {
-  if (HasStoppedWarm(round.next(), round.facts(), partition)) return true;
+  if (HasStoppedWarm(round.next(), round.facts(), partition) ||
+      HasFailedRecovery(round.next(), round.facts(), partition))
+    return true;
   if (round.next().replication_factor <= kFewReplicasMax) return false;
   const std::vector<raft::NodeId>& replicas = round.next().placements[partition].replicas;
   size_t saved = 0;
@@ -308,6 +327,7 @@ bool ContinuesFromFiles(const Round& round, uint32_t partition) {
     const NodeFacts* facts = ConnectedFacts(round, replica);
     if (facts == nullptr) return false;
     if (const LostReplica* lost = ReportOn(facts->lost, partition, replica)) {
+      if (facts->healing.LogEndOf(partition, replica) > lost->last) return false;
       // A start without a log has dropped outdated files, which a running node may still have.
       if (lost->last.index != 0 || !round.facts().healing.may_lose_writes) ++saved;
       if (lost->is_warm) ++warm;

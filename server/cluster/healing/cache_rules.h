@@ -9,7 +9,8 @@ namespace server {
 
 // If so, RestartPartitions replaces quorum loss recovery, which may bring old values back.
 bool HealsWithMisses(const Round& round);
-// The exception: all replicas have stopped warm, or at least three have all restarted.
+// The exception: all replicas have stopped warm, or at least three have all restarted. It lasts
+// while that recovery tries one replica after another.
 bool ContinuesFromFiles(const Round& round, uint32_t partition);
 
 // Switches the leases on or off, fences the nodes whose lease has lapsed, and readmits them.

@@ -84,6 +84,7 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   report.lapsed = lease_.Lapsed();
   report.maintenance = MaintenanceOutcome() ? MaintenanceWindow() : requested_;
   report.restarts_with_data = KeepsDataAtStop(settings_) && nodes_.self().unfit == Unfit::kStopping;
+  if (events_.log_ends) report.log_ends = events_.log_ends();
   const bool urgent = report != before;
   const bool surveys = now_ms - surveyed_ms_ >= kSurveyEveryMs;
   if (surveys) Survey(report);
@@ -141,6 +142,10 @@ void Healer::UpdateStatus() {
   } else if (before.state == HealingStatus::State::kRebuilding && status_.under_replicated == 0) {
     logging::Info("all partitions have their replicas again");
   }
+}
+
+bool Healer::AreReplicasFilled() const {
+  return server::AreReplicasFilled(*registry_, facts_.Collect(*registry_, now_ms_).facts);
 }
 
 std::optional<std::string> Healer::RequestMaintenance(uint64_t seconds) {

@@ -37,6 +37,7 @@ class Healer {
   std::optional<std::string> MaintenanceOutcome() const;
 
   const HealingStatus& status() const { return status_; }  // At most a quarter of a second old.
+  bool AreReplicasFilled() const;                          // See rebuild_rules.h. Needs a registry.
 
  private:
   void Survey(HealingReport& report);

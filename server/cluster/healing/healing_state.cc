@@ -54,6 +54,14 @@ bool HealingRecord::Overrules(raft::NodeId node, uint32_t partition, raft::Term 
   return partition != kControlGroup && fenced.contains(node);
 }
 
+std::optional<raft::Position> HealingReport::LogEndOf(uint32_t partition,
+                                                      raft::NodeId replica) const {
+  const auto found = log_ends.find(partition);
+  if (found == log_ends.end() || found->second.generation != GenerationOf(replica))
+    return std::nullopt;
+  return found->second.last;
+}
+
 // Lists of decimal numbers. A line with default values is left out.
 //   heal-maintenance=<stamp>,<until>
 //   heal-leases=<since>,<known>,<floor>,<restart count>
@@ -104,6 +112,7 @@ bool ReadLine(std::string_view key, std::string_view value, HealingRecord& recor
 
 //   heal-overdue=<node>,...  heal-lapsed=<node>,...  heal-room=<stored>,<spare>
 //   heal-maintenance=<stamp>,<until>  heal-restarts=
+//   heal-log-end=<partition>,<generation>,<term>,<index>  one a partition
 std::string Encode(const HealingReport& report) {
   std::string text = MaintenanceLine(report.maintenance);
   if (!report.overdue.empty()) text += NumberLine("heal-overdue", report.overdue);
@@ -111,6 +120,8 @@ std::string Encode(const HealingReport& report) {
   if (report.room != NodeRoom())
     text += NumberLine("heal-room", {report.room.stored_bytes, report.room.spare_bytes});
   if (report.restarts_with_data) text += NumberLine("heal-restarts", {});
+  for (const auto& [partition, end] : report.log_ends)
+    text += NumberLine("heal-log-end", {partition, end.generation, end.last.term, end.last.index});
   return text;
 }
 
@@ -123,6 +134,12 @@ bool ReadLine(std::string_view key, std::string_view value, HealingReport& repor
     if (all->size() != 2) return false;
     if (key == "heal-room") report.room = {all->front(), all->back()};
     if (key == "heal-maintenance") report.maintenance = {all->front(), all->back()};
+  }
+  if (key == "heal-log-end") {
+    const NumberList& row = *all;
+    if (row.size() != 4 || row[0] > kControlGroup || row[1] > kGenerationMask) return false;
+    report.log_ends[static_cast<uint32_t>(row[0])] = {static_cast<Generation>(row[1]),
+                                                      {row[2], row[3]}};
   }
   std::ranges::sort(*all);
   if (key == "heal-overdue") report.overdue = *all;

@@ -67,6 +67,15 @@ struct NodeRoom {
   bool operator==(const NodeRoom&) const = default;
 };
 
+// A lost replica has acknowledged no entry beyond `last`, and never will. That stays true when the
+// replica is wiped.
+struct LogEnd {
+  Generation generation = 0;
+  raft::Position last;
+  bool operator==(const LogEnd&) const = default;
+};
+using LogEnds = std::map<uint32_t, LogEnd>;  // By partition.
+
 struct HealingReport {
   std::vector<raft::NodeId> overdue = {};  // The members not reached for heal-after, sorted.
   // The members whose leases from this node have ended, sorted. Nullopt if it has granted none.
@@ -74,7 +83,10 @@ struct HealingReport {
   NodeRoom room = {};
   MaintenanceWindow maintenance = {};  // A pending request.
   bool restarts_with_data = false;     // It is shutting down, and keeps its logs.
+  LogEnds log_ends = {};
   bool operator==(const HealingReport&) const = default;
+
+  std::optional<raft::Position> LogEndOf(uint32_t partition, raft::NodeId replica) const;
 };
 
 // What follows from one node's settings and clocks.

@@ -8,6 +8,11 @@
 namespace server {
 namespace {
 
+// Whether the replica that a recovery has chosen is still alone.
+bool IsRecovering(const GroupPlacement& placement) {
+  return placement.replicas.size() == 1 && placement.replicas.front() == placement.recreated;
+}
+
 class Group {
  public:
   // Without `counts_warm`, warm replicas are no candidates.
@@ -28,6 +33,31 @@ class Group {
              return lost != nullptr && lost->is_warm && !IsRemoved(replica) &&
                     FactsOf(replica)->registry >= placement_.since;
            });
+  }
+
+  bool HasFailed() const {
+    const LostReplica* lost = LostReport(placement_.recreated);
+    return lost != nullptr && lost->is_unloadable && IsRecovering(placement_) &&
+           !IsRemoved(placement_.recreated);
+  }
+
+  // A store continues from the best replica that is left. If there is none, it keeps the files for
+  // its operator. In a cache, a replica that lacks a write could bring a deleted value back.
+  std::optional<RecoverySource> FindAfterFailure() const {
+    const raft::NodeId failed = placement_.recreated;
+    std::optional<RecoverySource> next = Find();
+    if (!next) return std::nullopt;
+    const bool is_as_good = next->last == FactsOf(failed)->healing.LogEndOf(partition_, failed);
+    const auto is_warm_source = [&](raft::NodeId replica) {
+      const LostReplica* lost = LostReport(replica);
+      return NodeOf(replica) == next->node && lost != nullptr && lost->is_warm;
+    };
+    next->is_complete = is_as_good && std::ranges::any_of(placement_.past, is_warm_source);
+    const bool is_cache =
+        partition_ != kControlGroup && (facts_.healing.may_lose_keys || facts_.healing.with_misses);
+    if (next->last.index != 0 && (is_as_good || !is_cache)) return next;
+    if (!is_cache) return std::nullopt;
+    return RecoverySource{.node = NodeOf(failed), .last = {}};
   }
 
   // The most up-to-date log (Raft paper §5.4.1) holds every entry that any of these replicas knows
@@ -63,7 +93,7 @@ class Group {
     RecoverySource source = furthest.source;
     source.is_complete = is_warm;
     // A node that is chosen below would continue from its warm replica. So wait until no node calls
-    // its replica warm; see ReplicaKeeper::MayStayWarm.
+    // its replica warm; see MayStayWarm.
     if (source.node == raft::kNobody && HasWarmReport()) return std::nullopt;
     if (source.node == raft::kNobody) source.node = replacement;
     if (source.node == raft::kNobody) source.node = AnyHome();
@@ -81,6 +111,7 @@ class Group {
     const LostReplica* lost = LostReport(replica);
     const StrandedReplica* intact = lost == nullptr ? IntactReport(replica) : nullptr;
     if (lost == nullptr && intact == nullptr) return false;
+    if (lost != nullptr && lost->is_unloadable) return true;
     const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
     if (last == kUnknownPosition) return false;
     if (lost != nullptr && lost->is_warm && !counts_warm_) return true;
@@ -219,12 +250,30 @@ bool HasStoppedWarm(const Registry& registry, const ControlFacts& facts, uint32_
   return Group(registry, facts, partition, /*counts_warm=*/true).IsWarm();
 }
 
+// A voter outside the placement may have committed entries that all warm replicas lack. But the
+// replica that a recovery has chosen may fail to load, and then the next one is needed.
+bool MayStayWarm(const Registry& registry, const GroupPlacement& placement,
+                 const std::vector<raft::NodeId>& voters) {
+  const auto is_placed = [&](raft::NodeId voter) {
+    return placement.ReplicaOn(NodeOf(voter)) == voter;
+  };
+  const auto is_removed = [&](raft::NodeId each) { return registry.IsRemoved(each); };
+  const bool is_reserve = IsRecovering(placement) && std::ranges::none_of(voters, is_placed);
+  return (is_reserve || std::ranges::all_of(voters, is_placed)) &&
+         std::ranges::none_of(placement.replicas, is_removed);
+}
+
+bool HasFailedRecovery(const Registry& registry, const ControlFacts& facts, uint32_t partition) {
+  return Group(registry, facts, partition, /*counts_warm=*/true).HasFailed();
+}
+
 std::optional<RecoverySource> FindRecoverySource(const Registry& registry,
                                                  const ControlFacts& facts, uint32_t partition) {
   // An empty start is better than an outdated warm replica. But a group that continues from some
   // data in any case must continue from the newest.
   const Group with_warm(registry, facts, partition, /*counts_warm=*/true);
   if (with_warm.IsWarm()) return with_warm.Find();
+  if (with_warm.HasFailed()) return with_warm.FindAfterFailure();
   const auto source = Group(registry, facts, partition, /*counts_warm=*/false).Find();
   if (!source || source->last.index == 0) return source;
   const auto newest = with_warm.Find();  // It may have passed over a past replica.

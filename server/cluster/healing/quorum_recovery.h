@@ -3,6 +3,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include "server/cluster/placement/controller.h"
 
@@ -18,6 +19,12 @@ struct RecoverySource {
 
 // Whether all replicas of the group are warm; see LostReplica.
 bool HasStoppedWarm(const Registry& registry, const ControlFacts& facts, uint32_t partition);
+
+// Whether a warm replica that knows these voters still counts.
+bool MayStayWarm(const Registry& registry, const GroupPlacement& placement,
+                 const std::vector<raft::NodeId>& voters);
+// Whether the last recovery has chosen a replica that cannot be loaded.
+bool HasFailedRecovery(const Registry& registry, const ControlFacts& facts, uint32_t partition);
 
 // Call this for a group without a leader. It returns nullopt while a quorum may still form. It also
 // does so until every node that may hold data has reported, so that no surviving acknowledged write

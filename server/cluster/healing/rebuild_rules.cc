@@ -63,7 +63,8 @@ class Attendance {
     const auto settled = facts_.settled.find(group);
     if (settled == facts_.settled.end() || settled->second >= placement.since) return copies;
     // A replica is being filled. The one that it replaces counts instead, unless it is gone.
-    if (placement.past.empty() || copies <= 1) return copies;
+    if (placement.since == 1 || copies <= 1) return copies;
+    if (placement.past.empty()) return copies - 1;
     const raft::NodeId before = NodeOf(placement.past.back());
     const bool stays = present_.contains(before) && placement.ReplicaOn(before) == raft::kNobody;
     return stays ? copies : copies - 1;
@@ -133,6 +134,20 @@ void MarkDeadNodes(Round& round) {
     round.next().Find(node->id())->state = RegistryNode::State::kDead;
     round.Log("node " + node->name + " is dead: its replicas are rebuilt on the others");
   }
+}
+
+bool AreReplicasFilled(const Registry& registry, const ControlFacts& facts) {
+  const Attendance attendance(registry, facts);
+  const auto is_filled = [&](uint32_t group) {
+    const GroupPlacement& placement = *registry.PlacementOf(group);
+    const auto settled = facts.settled.find(group);
+    return settled != facts.settled.end() && settled->second >= placement.since &&
+           attendance.Copies(group) == placement.replicas.size();
+  };
+  for (uint32_t id = 0; id < registry.placements.size(); ++id) {
+    if (!is_filled(id)) return false;
+  }
+  return is_filled(kControlGroup);
 }
 
 HealingStatus HealingStatusOf(const Registry& registry, const ControlFacts& facts) {

@@ -11,6 +11,9 @@ namespace server {
 // have returned back on it.
 void MarkDeadNodes(Round& round);
 
+// Whether all replicas that the registry places vote, and none is missing or lost.
+bool AreReplicasFilled(const Registry& registry, const ControlFacts& facts);
+
 HealingStatus HealingStatusOf(const Registry& registry, const ControlFacts& facts);
 
 }  // namespace server

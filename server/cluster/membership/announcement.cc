@@ -50,6 +50,14 @@ void DecodeLeads(std::string_view text, std::vector<Leadership>& leads) {
   });
 }
 
+// The line follows those of the lost replicas.
+void DecodeUnloadable(std::string_view text, std::vector<LostReplica>& lost) {
+  ForEachRow<1>(text, [&](const auto& row) {
+    const auto found = std::ranges::find(lost, row[0], &LostReplica::partition);
+    if (found != lost.end()) found->is_unloadable = true;
+  });
+}
+
 void DecodeLost(std::string_view text, bool is_warm, std::vector<LostReplica>& lost) {
   ForEachRow<4>(text, [&](const auto& row) {
     if (row[1] > kGenerationMask) return;
@@ -101,12 +109,15 @@ std::string MemoryText(const MemoryShares& memory) {
 std::string LostText(const std::vector<LostReplica>& lost) {
   std::string plain;
   std::string warm;
+  std::string unloadable;
   for (const LostReplica& each : lost) {
+    if (each.is_unloadable) unloadable += std::to_string(each.partition) + ",";
     (each.is_warm ? warm : plain) +=
         std::to_string(each.partition) + ":" + std::to_string(each.generation) + ":" +
         std::to_string(each.last.term) + ":" + std::to_string(each.last.index) + ",";
   }
-  return "lost=" + plain + (warm.empty() ? "" : "\nwarm=" + warm);
+  return "lost=" + plain + (warm.empty() ? "" : "\nwarm=" + warm) +
+         (unloadable.empty() ? "" : "\nunloadable=" + unloadable);
 }
 
 // These lines follow the measures that they add to:
@@ -387,6 +398,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "leads") DecodeLeads(value, announcement.leads);
     if (key == "registry") announcement.registry = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "lost" || key == "warm") DecodeLost(value, key == "warm", announcement.lost);
+    if (key == "unloadable") DecodeUnloadable(value, announcement.lost);
     if (key == "stranded") DecodeStranded(value, announcement.stranded);
     if (key == "unfit") announcement.unfit = UnfitFromWord(value);
     if (key == "memory-level") {

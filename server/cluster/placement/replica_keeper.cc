@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 
+#include "server/cluster/healing/quorum_recovery.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -70,39 +71,30 @@ void ReplicaKeeper::SetWarm(uint32_t partition, const raft::Configuration& membe
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.record.state != State::kLost) return;
   found->second.has_stopped_warm = true;
+  log_ends_[partition] = {found->second.record.generation, found->second.last};
   std::vector<raft::NodeId>& voters = found->second.warm_voters = members.voters;
   voters.insert(voters.end(), members.outgoing.begin(), members.outgoing.end());
   voters.push_back(ReplicaIdOf(node_, found->second.record.generation));
 }
 
-// A voter outside the placement may have committed entries that all warm replicas lack.
-bool ReplicaKeeper::MayStayWarm(const Replica& replica, const GroupPlacement& placement) const {
-  const raft::NodeId wanted = placement.ReplicaOn(node_);
-  const bool is_chosen = wanted != raft::kNobody && placement.recreated == wanted &&
-                         GenerationOf(wanted) > replica.record.generation;
-  const auto is_placed = [&](raft::NodeId voter) {
-    return placement.ReplicaOn(NodeOf(voter)) == voter;
-  };
-  const auto is_removed = [this](raft::NodeId each) { return registry_->IsRemoved(each); };
-  return is_chosen || (std::ranges::all_of(replica.warm_voters, is_placed) &&
-                       std::ranges::none_of(placement.replicas, is_removed));
-}
-
-void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::Position last) {
+void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::Position last,
+                           raft::Position log_end) {
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.record.state == State::kWiping) return;
   Replica& replica = found->second;
   if (replica.record.state == State::kLost) {
-    replica.last = kUnknownPosition;
-    if (std::exchange(replica.recreated, raft::kNobody) == raft::kNobody) return;
-    replica.open = false;
-    logging::Error("partition {} could not be re-created here: {}; a restart tries once more",
-                   partition, reason);
-    return;
+    if (replica.recreated == raft::kNobody) return;
+    logging::Error("partition {} cannot continue from its files here: {}", partition, reason);
+    replica.record.generation = GenerationOf(std::exchange(replica.recreated, raft::kNobody));
+    replica.open = replica.unrecorded = false;
+    replica.is_unloadable = true;
+    log_end = std::max(log_end, replica.last);
+    last = kUnknownPosition;
   }
   MarkLost(replica, reason);
   // The position read at the start is outdated, because the host may have written since.
   replica.last = last;
+  if (log_end != kUnknownPosition) log_ends_[partition] = {replica.record.generation, log_end};
   Save();  // If saving fails, the next start detects the loss.
   Reconcile();
 }
@@ -124,8 +116,13 @@ void ReplicaKeeper::OnSettled(uint32_t partition, uint64_t revision) {
   if (revision <= known) return;
   known = revision;
   if (!started_ || !registry_) return;
-  if (const GroupPlacement* placement = registry_->PlacementOf(partition))
-    Reconcile(partition, *placement);
+  const GroupPlacement* placement = registry_->PlacementOf(partition);
+  if (placement == nullptr) return;
+  const auto end = log_ends_.find(partition);
+  if (end != log_ends_.end() && revision >= placement->since &&
+      placement->ReplicaOn(node_) != ReplicaIdOf(node_, end->second.generation))
+    log_ends_.erase(end);
+  Reconcile(partition, *placement);
 }
 
 void ReplicaKeeper::Tick(uint64_t now_ms) {
@@ -204,7 +201,7 @@ void ReplicaKeeper::Reconcile(uint32_t partition, const GroupPlacement& placemen
     return;
   }
   Replica& replica = found->second;
-  if (!replica.warm_voters.empty() && !MayStayWarm(replica, placement)) {
+  if (!replica.warm_voters.empty() && !MayStayWarm(*registry_, placement, replica.warm_voters)) {
     replica.warm_voters.clear();
     replica.last = {};
   }
@@ -259,7 +256,8 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
   if (recreated && replica.record.state == State::kLive) return Conclude(replica);
   if (!recreated && replica.has_stopped_warm && events_.keep) return Renew(replica, wanted);
   replica.has_stopped_warm = false;
-  if (!recreated || replica.last == raft::Position()) return Wipe(partition);
+  if (!recreated || replica.last == raft::Position() || replica.is_unloadable)
+    return Wipe(partition);
   if (replica.unrecorded) return OnRecreated(partition);
   if (replica.recreated != raft::kNobody || replica.last == kUnknownPosition || !events_.recreate)
     return;
@@ -397,7 +395,7 @@ void ReplicaKeeper::Wipe(uint32_t partition) {
   replica.open = replica.concluding = replica.unrecorded = false;
   replica.recreated = raft::kNobody;
   replica.warm_voters.clear();
-  replica.has_stopped_warm = false;
+  replica.has_stopped_warm = replica.is_unloadable = false;
   replica.wiping = true;
   events_.wipe(partition, [this, partition](bool ok) { OnWiped(partition, ok); });
 }
@@ -463,8 +461,8 @@ std::vector<LostReplica> ReplicaKeeper::lost() const {
     if (found == replicas_.end()) continue;
     const Replica& replica = found->second;
     if (replica.record.state != State::kLost) continue;
-    lost.push_back(
-        {partition, replica.record.generation, replica.last, !replica.warm_voters.empty()});
+    lost.push_back({partition, replica.record.generation, replica.last,
+                    !replica.warm_voters.empty(), replica.is_unloadable});
   }
   return lost;
 }

@@ -16,7 +16,8 @@
 // In quorum loss recovery, the registry names the most complete replica
 // (GroupPlacement::recreated). That replica is re-created from its data as the group's only member,
 // and the others join it. An intact replica is first concluded (checkpointed and closed), and then
-// counts as lost. Its record stays kLost until no state of the old group remains in it.
+// counts as lost. Its record stays kLost until no state of the old group remains in it. If
+// that fails, the new id is announced as lost, so that the controller chooses again.
 #pragma once
 
 #include <cstdint>
@@ -91,9 +92,9 @@ class ReplicaKeeper {
   // The newest committed registry that the node has on its disk.
   void SetRegistry(const Registry& registry);
   // A replica has failed or could not be opened. Its host is closed or closing. `last` is the last
-  // position of its remaining data, if known.
-  void OnLost(uint32_t partition, const std::string& reason,
-              raft::Position last = kUnknownPosition);
+  // position of its remaining data, and `log_end` its LogEnd, if known.
+  void OnLost(uint32_t partition, const std::string& reason, raft::Position last = kUnknownPosition,
+              raft::Position log_end = kUnknownPosition);
   // An open replica has had no leader for long, or has one again: see HostOwner::OnStranded.
   void OnStranded(uint32_t partition, std::optional<Stranded> stranded);
   // Completes `conclude`. The host is closed, and its checkpoint covers the log up to `last`.
@@ -110,6 +111,8 @@ class ReplicaKeeper {
   // Includes every open replica that the placement omits, at kUnknownPosition until it is stranded.
   // Recovery could not tell such a replica from a wiped one otherwise.
   std::vector<StrandedReplica> stranded() const;
+  // Each stays until its group has settled without that replica.
+  const LogEnds& log_ends() const { return log_ends_; }
   std::vector<Record> records() const;
   // Whether this node still has a replica of a retired group with this id. Its reports would be
   // mistaken for those of the present group.
@@ -129,11 +132,11 @@ class ReplicaKeeper {
     bool unrecorded = false;                 // It is re-created, but saving its record has failed.
     std::vector<raft::NodeId> warm_voters = {};  // Empty unless it is warm.
     bool has_stopped_warm = false;               // Its files are as that stop has left them.
+    bool is_unloadable = false;                  // See LostReplica.
   };
 
   void Reconcile();
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
-  bool MayStayWarm(const Replica& replica, const GroupPlacement& placement) const;
   bool IsDiscarded(const Record& record) const;
   bool IsOutgoing(uint32_t partition) const;
   void MarkLost(Replica& replica, const std::string& reason);
@@ -157,6 +160,7 @@ class ReplicaKeeper {
   // stranded() need not walk all replicas. Tick removes the others.
   std::set<uint32_t> unhealthy_;
   std::map<uint32_t, uint64_t> settled_;  // The newest OnSettled revision per partition.
+  LogEnds log_ends_;
   std::optional<Registry> registry_;
   bool removed_ = false;  // The registry lists this node as removed.
   bool started_ = false;

@@ -165,8 +165,8 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   const bool misses_members =
       facts.connected.size() + (facts.is_redundant ? facts.dead_count : 0) < facts.expected_count;
   if (was_ready_ && misses_members && facts.knows_leader) WaiveReplicaChecks(checks);
-  verdict.may_stop =
-      !misses_members && facts.is_redundant && std::ranges::all_of(checks, &ReadyCheck::ok);
+  verdict.may_stop = !misses_members && facts.is_redundant && facts.is_settled &&
+                     std::ranges::all_of(checks, &ReadyCheck::ok);
   verdict.ready =
       std::ranges::all_of(checks, [](const ReadyCheck& check) { return check.ok || check.waived; });
   was_ready_ = was_ready_ || verdict.ready;

@@ -44,6 +44,7 @@ struct ReadyFacts {
   size_t dead_count = 0;         // The members whose replicas are rebuilt elsewhere.
   bool knows_leader = false;     // Of any partition.
   bool is_redundant = true;      // All partitions have their replicas.
+  bool is_settled = true;        // All placed replicas, on any node, have their data and vote.
   size_t lost_replicas = 0;      // They wait to be restored by their peers.
   size_t missing_replicas = 0;   // Placed here, but not open.
   size_t short_partitions = 0;   // They have too few replicas, and none here.

@@ -96,7 +96,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
   const storage::PartitionId id = options.partition.id;
   if (files.logged && log_.failed()) {
     if (at_start) --loop_.shared().counters.partitions_loading;
-    return node_.OnLost(id, kLogFailed, kUnknownPosition);
+    return node_.OnLost(id, kLogFailed, kUnknownPosition, kUnknownPosition);
   }
   // The payload of these frames, little-endian:  partition u32 | message
   const auto sender_of = [this, id](PeerFrame kind) -> SendKeysMessage {
@@ -166,8 +166,14 @@ void Replicas::Remove(uint32_t partition) {
 
 void Replicas::Retire(PartitionHost& host, const std::string& reason) {
   if (loop_.instruments()) loop_.instruments()->OnLost(host, reason);
-  // Without a log, only the checkpoint is left. With one, only a restart shows what is left.
-  node_.OnLost(host.id(), reason, host.logged() ? kUnknownPosition : host.checkpoints().newest());
+  if (!host.partition().started() && !(host.logged() && log_.failed())) {
+    node_.OnUnloadable(host.id(), reason);
+  } else if (host.logged()) {  // Only a restart shows what is left.
+    node_.OnLost(host.id(), reason, kUnknownPosition, kUnknownPosition);
+  } else {  // Only the checkpoint is left. A leader appends until it has handed over.
+    node_.OnLost(host.id(), reason, host.checkpoints().newest(),
+                 host.state().IsLeader() ? kUnknownPosition : host.core().last());
+  }
   retiring_.push_back({host.id(), loop_.monotonic_ms() + kRetireTimeoutMs});
 }
 
