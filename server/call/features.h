@@ -11,26 +11,28 @@
 namespace server {
 
 enum class Feature : uint8_t {
-  kNone,          // Every version has it.
-  kDrain,         // The registry may list a node as draining.
-  kCalls,         // PeerFrame::kCall and PeerFrame::kAnnouncementAgain.
-  kTransactions,  // The ledger and the calls of transactions across partitions.
-  kStreams,       // Streams that track producers, and XNACK in the log.
-  kDatabases,     // Databases from 128 on.
-  kCache,         // Notes: tags, leases and stale values.
-  kSlots,         // Slots move between partitions, and their number changes.
-  kHealing,       // The cluster replaces dead nodes by itself.
-  kFamilies,      // Values of families: JSON, filters, sketches and vector sets.
-  kPieces,        // Large values are staged in pieces (storage/keyspace/staged_value.h).
-  kCommits,       // Transactions commit in one round, and their values are logged once.
-  kUnreadable,    // Snapshots and moves of slots may carry keys whose values are lost.
-  kTogether,      // Keys may be kept together in the home slot.
+  kNone,            // Every version has it.
+  kDrain,           // The registry may list a node as draining.
+  kCalls,           // PeerFrame::kCall and PeerFrame::kAnnouncementAgain.
+  kTransactions,    // The ledger and the calls of transactions across partitions.
+  kStreams,         // Streams that track producers, and XNACK in the log.
+  kDatabases,       // Databases from 128 on.
+  kCache,           // Notes: tags, leases and stale values.
+  kSlots,           // Slots move between partitions, and their number changes.
+  kHealing,         // The cluster replaces dead nodes by itself.
+  kFamilies,        // Values of families: JSON, filters, sketches and vector sets.
+  kPieces,          // Large values are staged in pieces (storage/keyspace/staged_value.h).
+  kCommits,         // Transactions commit in one round, and their values are logged once.
+  kUnreadable,      // Snapshots and moves of slots may carry keys whose values are lost.
+  kTogether,        // Keys may be kept together in the home slot.
+  kEarlySnapshots,  // A follower takes a snapshot that is not committed yet. It is never adopted.
 };
 
 // By Feature. The names are on disk and on the wire, so they never change.
 inline constexpr std::string_view kFeatureNames[] = {
-    "",      "drain",   "calls",    "transactions", "streams", "databases",  "cache",
-    "slots", "healing", "families", "pieces",       "commits", "unreadable", "together"};
+    "",          "drain",   "calls",      "transactions", "streams",
+    "databases", "cache",   "slots",      "healing",      "families",
+    "pieces",    "commits", "unreadable", "together",     "early-snapshots"};
 
 class FeatureSet {
  public:
@@ -64,7 +66,8 @@ class FeatureSet {
 
 // What a new cluster adopts without being asked. It adopts the rest only once a member needs them,
 // because each adopted feature bars the way back to the versions that lack it.
-inline constexpr FeatureSet kDefaultFeatures = FeatureSet::All().Without({Feature::kTransactions});
+inline constexpr FeatureSet kDefaultFeatures =
+    FeatureSet::All().Without({Feature::kTransactions, Feature::kEarlySnapshots});
 // What an upgraded cluster adopts only once a client has tried to use it, or a setting needs it.
 inline constexpr FeatureSet kFeaturesOnDemand = {
     Feature::kStreams,    Feature::kDatabases, Feature::kCache,  Feature::kSlots,

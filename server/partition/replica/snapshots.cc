@@ -96,6 +96,7 @@ bool Snapshots::CommitsOnlyWith(raft::NodeId follower, raft::Index index) const 
 bool Snapshots::PrepareUncommitted(raft::NodeId follower) {
   const std::optional<raft::Position> last = saver_->uncommitted();
   if (logged_ || !last || !CommitsOnlyWith(follower, last->index)) return false;
+  if (status_.owner().NodeLacks(NodeOf(follower), Feature::kEarlySnapshots)) return false;
   if (last->term == state_.term()) return saver_->IngestEarly();
   // Copies commit only an entry of the present term. Raft paper §5.4.2.
   if (state_.executed() >= state_.core().first_own()) {
