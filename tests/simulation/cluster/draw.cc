@@ -22,11 +22,13 @@ void DrawTraits(const PlanLimits& limits, Random& random, Plan& plan) {
       if (condition) plan.traits.erase(trait);
     }
   };
+  if (plan.Has("volleys")) plan.traits.emplace("rolling");
   exclude(plan.Has("single"), {"growth", "dns", "forwarding", "planned", "rolling"});
   exclude(plan.Has("growth"), {"dns"});
   exclude(!plan.Has("forwarding"), {"one-redis"});
   exclude(!limits.faults.Has(Fault::kRolling), {"planned", "rolling"});
   exclude(plan.Has("planned"), {"rolling"});
+  exclude(!plan.Has("rolling"), {"volleys"});
   exclude(plan.Has("single") || plan.Has("planned") || plan.Has("rolling") ||
               !limits.faults.Has(Fault::kKill),
           {"healing"});
@@ -41,6 +43,7 @@ void DrawShape(const PlanLimits& limits, Random& random, Plan& plan) {
   if (random.Percent(plan.Has("cache") ? 70 : 8)) plan.replicas = random.Percent(70) ? 2 : 1;
   // With fewer copies, a restart interrupts the service.
   if (plan.Has("planned")) plan.replicas = std::max(plan.replicas, plan.Has("cache") ? 2U : 3U);
+  if (plan.Has("volleys")) plan.replicas = std::max(plan.replicas, 3U);
   if (plan.Has("single")) plan.nodes = plan.partitions = plan.replicas = 1;
   if (plan.Has("healing")) {
     plan.nodes = std::clamp<size_t>(plan.replicas + 1, plan.nodes, limits.nodes_max);
@@ -120,6 +123,8 @@ void DrawLimits(Random& random, Plan& plan) {
     plan.settings["wal-memory-size"] =
         std::to_string(plan.logged ? random.Between(1, 100'000) : random.Between(256, 4096) << 10);
   }
+  // A follower that stalls for a second then needs a snapshot.
+  if (plan.Has("volleys") && !plan.logged) plan.settings["wal-memory-size"] = "256kb";
   if (plan.seed % 5 == 0) limits.uncommitted_bytes = 200 + plan.seed % 4000;
   limits.proves_small_reads = plan.seed % 3 != 0;
   // It is never reached, but a follower then drops its keys before it loads a snapshot.

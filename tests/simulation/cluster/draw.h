@@ -28,6 +28,7 @@ inline constexpr std::array kTraits = {
     Trait{"healing", 20},    // A node stays away until its replicas are rebuilt on the others.
     Trait{"planned", 15},    // Nothing fails. An operator restarts one node after another.
     Trait{"rolling", 15},    // One node after another fails, each when all replicas have returned.
+    Trait{"volleys", 12},    // Like rolling, but two or three nodes fail in close succession.
 };
 
 // What the caller fixes. The seed determines the rest.

@@ -51,6 +51,8 @@ class Nemesis final : private NodeObserver {
   void Roll();
   bool AwaitReplicas();  // False once the faults have ended.
   void StrikeOneNode(NodeMachine& node);
+  void StrikeVolley();
+  void OverflowLog(uint32_t partition, Time limit);
   void FillDisk(NodeMachine& node);
   void Operate(NodeMachine& node);
   bool Order(const Words& command);  // False if the cluster refuses it.

@@ -1,5 +1,5 @@
-// The rolling faults and the planned operations of Nemesis. They affect one node at a time, as
-// under a patient operator, and run on a thread of their own.
+// The rolling faults, volleys and planned operations of Nemesis. Each begins when all replicas have
+// returned, as under a patient operator. They run on a thread of their own.
 #include <algorithm>
 
 #include "tests/simulation/cluster/nemesis.h"
@@ -13,7 +13,13 @@ void Nemesis::Roll() {
   for (Seat seat = cluster_.AnySeat(); AwaitReplicas(); seat = seat % plan_.nodes + 1) {
     cluster_.Sleep(Duration(kSecond));
     if (!AwaitReplicas()) return;
-    plan_.Has("planned") ? Operate(cluster_.node(seat)) : StrikeOneNode(AnyNode());
+    if (plan_.Has("planned")) {
+      Operate(cluster_.node(seat));
+    } else if (plan_.Has("volleys")) {
+      StrikeVolley();
+    } else {
+      StrikeOneNode(AnyNode());
+    }
   }
 }
 
@@ -64,6 +70,56 @@ void Nemesis::StrikeOneNode(NodeMachine& node) {
   }
   // A deposed leader finds out only after the fault that it has lost its replica.
   cluster_.Sleep(duration + ElectionTimeouts(1));
+}
+
+// Two or three nodes of one partition fail in close succession. At most one of them crashes, and
+// the others return before a cache would fence them. So no write may be lost.
+void Nemesis::StrikeVolley() {
+  const uint32_t partition = AnyPartition();
+  std::vector<NodeMachine*> spared;
+  for (const auto& node : cluster_.nodes()) {
+    if (node->replica(partition) != nullptr) spared.push_back(node.get());
+  }
+  const uint64_t faults = std::min<uint64_t>(random_.Between(2, 3), spared.size());
+  const uint64_t crash = random_.Below(faults + 1);
+  cluster_.Count("volleys: of " + std::to_string(faults) + " faults");
+  for (uint64_t fault = 0; fault < faults && !stopped_; ++fault) {
+    const NodeMachine* leader = cluster_.LeaderOf(partition);
+    auto victim = std::ranges::find(spared, leader);
+    if (victim == spared.end() || random_.Percent(50))
+      victim = spared.begin() + static_cast<ptrdiff_t>(random_.Below(spared.size()));
+    NodeMachine& node = **victim;
+    spared.erase(victim);
+    if (!node.running()) continue;
+    const Time duration = cluster_.Between(ElectionTimeouts(2), ElectionTimeouts(3));
+    const Time until = cluster_.now() + duration;
+    if (fault == crash) {
+      node.Kill();
+    } else {
+      node.Pause(duration);
+    }
+    if (&node != leader && !plan_.logged && !plan_.settings.contains("maxmemory"))
+      OverflowLog(partition, duration);
+    // The next fault strikes around the end of this one, or earlier.
+    const Time early = random_.Percent(50) ? Duration(duration) : Duration(kSecond / 10);
+    cluster_.Sleep(std::max<Time>(until + kSecond / 50 - early - cluster_.now(), 1));
+  }
+  cluster_.Sleep(ElectionTimeouts(4));
+}
+
+// Writes more than the leader keeps in memory for an absent follower.
+void Nemesis::OverflowLog(uint32_t partition, Time limit) {
+  constexpr int kWrites = 40;
+  std::string key;
+  for (int number = 0; number < 200 && key.empty(); ++number) {
+    const std::string name = "probe:ballast:" + std::to_string(number);
+    if (cluster_.PartitionOf(name) == partition) key = name;
+  }
+  const NodeMachine* leader = cluster_.LeaderOf(partition);
+  if (key.empty() || leader == nullptr) return;
+  Client client(cluster_, leader->seat());
+  client.timeout = limit;
+  client.Pipeline(std::vector<Words>(kWrites, {"SET", key, std::string(10'000, '.')}));
 }
 
 // The node's partitions refuse writes only until other nodes lead them.

@@ -29,6 +29,7 @@ SimCluster::SimCluster(Plan given) : Stage(std::move(given)) {
   // Digests of much data take too long to repeat them.
   Every(250 * kMillisecond, [this] { Audit(/*node_bytes_max=*/4 << 20); });
   Every(LockWatch::kSampleEvery, [this] { locks_.Sample(); });
+  if (plan.Has("cache")) Every(250 * kMillisecond, [this] { FindWholePartitions(); });
   if (!plan.checks_leaders) return;
   Every(Liveness::kCheckEvery, [this] {
     if (const std::string fault = liveness_.Check(now()); !fault.empty()) Violation(fault);
@@ -86,6 +87,14 @@ void SimCluster::OnRegistry(NodeMachine& node) {
     if (plan.keeps_data && !plan.Has("cache") && HasSoundMajority(partition))
       Report(node,
              "partition " + std::to_string(partition) + " is given up, though a majority is sound");
+  }
+}
+
+void SimCluster::FindWholePartitions() {
+  const server::Registry* registry = NewestRegistry();
+  for (uint32_t id = 0; registry != nullptr && id < registry->placements.size(); ++id) {
+    if (WhatDiffersIn(id, *registry, /*under_load=*/true).empty())
+      cache_watch_.OnWhole(id, registry->placements[id]);
   }
 }
 

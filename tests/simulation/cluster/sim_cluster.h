@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulation/cluster/cache_watch.h"
 #include "tests/simulation/cluster/eviction_watch.h"
 #include "tests/simulation/cluster/invariants.h"
 #include "tests/simulation/cluster/liveness.h"
@@ -63,6 +64,7 @@ class SimCluster final : public Stage, private NodeObserver {
   void Report(const NodeMachine& node, const std::string& fault);
   void Every(Time interval, const std::function<void()>& check);
   void Audit(uint64_t node_bytes_max);
+  void FindWholePartitions();
   bool HasSoundMajority(uint32_t partition);
   bool HasOneHistory(const WatchedReplica& replica) const;
   std::string WhatMoves() const;
@@ -79,7 +81,8 @@ class SimCluster final : public Stage, private NodeObserver {
   LockWatch locks_{*this, nodes_};
   SlotWatch slots_{*this, nodes_};
   EvictionWatch eviction_watch_{*this};
-  std::vector<NodeObserver*> observers_ = {this, &locks_, &eviction_watch_};
+  CacheWatch cache_watch_{*this, nodes_};
+  std::vector<NodeObserver*> observers_ = {this, &locks_, &eviction_watch_, &cache_watch_};
   std::set<GroupId> restarted_;      // Groups that have continued without a majority.
   std::set<raft::NodeId> informed_;  // Nodes that have had a registry.
   std::set<raft::NodeId> with_replaced_disks_;
