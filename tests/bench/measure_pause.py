@@ -68,7 +68,7 @@ def main() -> None:
         with resp.Connection(leader_among(fleet.servers, "first").port, timeout=60) as connection:
             for first in range(0, options.keys, 1000):
                 connection.call_all([("SET", f"page:{number}", value) for number in range(first, first + 1000)])
-        for port in fleet.ports() * 2:
+        for port in fleet.ports * 2:
             threading.Thread(target=write, args=(port, options.keys, value, done), daemon=True).start()
         times: list[float] = []
         for number in range(40 * options.rounds):

@@ -53,7 +53,7 @@ void Gates::NoteTime() {
 // A write is reported as not executed only once a restart cannot restore its entry. Until then its
 // gate must stay closed, because another leader's entry now has that index.
 void Gates::OnTruncated(const raft::Core::Truncation& truncation) {
-  hazards_.Forget();  // No read runs until the keyspace is rebuilt from committed entries.
+  hazards_.Forget();  // No read runs until the keyspace matches the log again.
   if (truncation.ours_alone) {
     replaced_above_ = std::min(replaced_above_, truncation.last_kept);
   } else {

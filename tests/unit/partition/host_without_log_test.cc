@@ -89,13 +89,57 @@ TEST_CASE("host: a leader deletes the missing keys that no peer has, and keeps t
     fixture.Acknowledge();
   }
   REQUIRE(fixture.host->partition().serving());
+  CHECK_FALSE(fixture.transport.Of<raft::TimeoutNow>().empty());  // The follower may be complete.
   const storage::Keyspace& keyspace = fixture.host->keyspace();
   CHECK(keyspace.size() == 1);
   CHECK(keyspace.database(0).Find(keyspace.Hash("other")) != nullptr);
   const raft::Entry* last = fixture.host->core().log().Find(fixture.last().index);
   REQUIRE(last != nullptr);
   CHECK(last->payload->ends_with("$3\r\ndel\r\n$3\r\nkey\r\n"));
-  CHECK(fixture.owner.errors == "deletes the keys that no replica has any more keys=1");
+  CHECK(fixture.owner.errors == "deletes the keys that no replica has sent keys=1");
+}
+
+TEST_CASE("host: keys that make each other missing are asked for together") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  for (int round = 0; round < 5 && fixture.host->replica().incomplete(); ++round) {
+    const KeysRequest request = fixture.keys_messages.back().request.value();
+    EffectBatch batch;  // The leader runs this before each request arrives.
+    const std::string_view copy[] = {"copy", "key", "other", "replace"};
+    batch.AddCommand(0, copy, 0);
+    const raft::Index index = fixture.last().index + 1;
+    raft::Append append{.term = fixture.term(), .prev = fixture.last(), .commit = index};
+    append.entries.push_back({append.term, index, raft::EntryKind::kCommands,
+                              std::make_shared<const std::string>(batch.Take())});
+    KeysPiece piece{request.transfer, 0, append.term, index, {}, true};
+    for (const TransferredKey& key : request.keys)
+      piece.parts.push_back({.key = key, .bytes = {'\0', '3'}, .is_last = true});
+    fixture.host->OnKeysMessage(NodeOf(2), base::EncodeFields(KeysMessage{.piece = piece}));
+    fixture.From(2, append);
+  }
+  CHECK_FALSE(fixture.host->replica().rebuilding());
+  CHECK(fixture.host->keyspace().size() == 2);
+}
+
+TEST_CASE("host: a transfer of keys that always breaks off is given up") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  for (int i = 0; i < 200 && fixture.host->replica().incomplete(); ++i) {
+    const KeysRequest request = fixture.keys_messages.back().request.value();
+    KeysPiece piece{.transfer = request.transfer, .sequence = request.sequence};
+    if (request.sequence == 0) {
+      piece.term = fixture.term();
+      piece.index = request.index;
+      piece.parts.push_back({.key = request.keys[0], .value_size = 100, .bytes = {'\0', '3'}});
+    }
+    fixture.host->OnKeysMessage(NodeOf(2), base::EncodeFields(KeysMessage{.piece = piece}));
+    fixture.host->Flush();
+  }
+  CHECK_FALSE(fixture.host->replica().incomplete());
 }
 
 TEST_CASE("host: a follower whose leader never sends its keys falls back to a rebuild") {

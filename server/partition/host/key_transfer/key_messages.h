@@ -53,9 +53,11 @@ struct KeysPiece {
   raft::Index index = 0;
   std::vector<ValuePart> parts = {};
   bool is_last = false;
+  bool is_incomplete = false;  // In a refusal: the peer misses keys itself, for a bounded time.
 
   static auto Fields(auto& self) {
-    return std::tie(self.transfer, self.sequence, self.term, self.index, self.parts, self.is_last);
+    return std::tie(self.transfer, self.sequence, self.term, self.index, self.parts, self.is_last,
+                    self.is_incomplete);
   }
 };
 

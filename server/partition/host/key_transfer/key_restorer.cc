@@ -1,5 +1,6 @@
 #include "server/partition/host/key_transfer/key_restorer.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,8 @@ namespace {
 constexpr size_t kAskedKeysMax = 4096;
 constexpr size_t kAskedNameBytesMax = 256 << 10;
 constexpr uint64_t kAskForKeysAgainMs = 20;
+constexpr uint64_t kGiveUpKeysMs = 3 * kKeyTransferSilenceMs;
+constexpr uint64_t kLoseKeysMs = 30'000;  // For a leader that may not evict them.
 // Writes such as a chain of RENAMEs can make keys missing as fast as they arrive.
 constexpr int kSetbacksMax = 32;
 
@@ -31,6 +34,7 @@ bool KeyRestorer::TakeBack(std::span<const raft::Entry> entries) {
   give_up_ms_.reset();
   left_keys_ = missing_.names().size();
   setbacks_ = 0;
+  has_handed_over_ = false;
   return true;
 }
 
@@ -48,11 +52,19 @@ void KeyRestorer::OnPiece(raft::NodeId node, KeysPiece piece) {
 }
 
 void KeyRestorer::Flush(bool may_wait) {
-  if (!active()) return transfer_.reset();
+  if (!active()) {
+    transfer_.reset();
+    asked_.clear();
+    return;
+  }
   const bool has_election =
       std::exchange(term_, state_.term()) != state_.term() || state_.leader() == raft::kNobody;
   if (has_election) give_up_ms_.reset();
   if (transfer_ && (has_election || !Continue())) {
+    if (transfer_->sequence != 0) {
+      if (missing_.names().size() >= left_keys_) ++setbacks_;
+      left_keys_ = missing_.names().size();
+    }
     transfer_.reset();
     status_.RequestFlush();
   }
@@ -62,7 +74,9 @@ void KeyRestorer::Flush(bool may_wait) {
       now_ms > give_up_ms_.value_or(now_ms))
     return GiveUp(may_wait);
   if (transfer_ || now_ms < ask_due_ms_ || !IsCaughtUp()) return;
-  if (!give_up_ms_) give_up_ms_ = now_ms + WaitMsMax();
+  const bool would_lose_keys =
+      state_.IsLeader() && has_handed_over_ && !partition_.eviction().policy().evicts_any();
+  if (!give_up_ms_) give_up_ms_ = now_ms + (would_lose_keys ? kLoseKeysMs : kGiveUpKeysMs);
   Begin();
 }
 
@@ -89,12 +103,19 @@ void KeyRestorer::Begin() {
   const raft::NodeId peer = ChoosePeer();
   if (peer == raft::kNobody) return;
   KeysRequest request{.index = state_.executed()};
+  // Keys that are written together make each other missing, unless they arrive together.
+  const std::set<storage::KeyName> earlier = std::exchange(asked_, {});
   size_t bytes = 0;
-  for (const auto& [database, name] : missing_.names()) {
-    if (request.keys.size() == kAskedKeysMax || bytes > kAskedNameBytesMax) break;
-    request.keys.push_back({static_cast<uint16_t>(database), name});
-    bytes += name.size();
-  }
+  const auto add = [&](const std::set<storage::KeyName>& names) {
+    for (const auto& [database, name] : names) {
+      if (asked_.size() == kAskedKeysMax || bytes > kAskedNameBytesMax) return;
+      if (!asked_.emplace(database, name).second) continue;
+      request.keys.push_back({static_cast<uint16_t>(database), name});
+      bytes += name.size();
+    }
+  };
+  add(missing_.names());
+  if (setbacks_ != 0) add(earlier);
   ++transfers_;
   transfer_.emplace(Transfer{.node = NodeOf(peer)});
   ask_due_ms_ = state_.slow_ms() + kAskForKeysAgainMs;
@@ -114,31 +135,30 @@ bool KeyRestorer::Continue() {
   if (!transfer.piece || state_.executed() < transfer.position->index)
     return state_.slow_ms() <= transfer.asked_ms + kKeyTransferSilenceMs;
   const KeysPiece piece = *std::exchange(transfer.piece, std::nullopt);
+  if (piece.is_incomplete && !state_.IsLeader()) give_up_ms_.reset();
   // Logs with the same entry are equal up to that entry. Raft paper §5.3.
   if (piece.index != state_.executed() || piece.term == 0 ||
       state_.TermAt(piece.index) != piece.term)
+    return false;
+  size_t bytes = 0;
+  for (const ValuePart& part : piece.parts)
+    bytes += std::max<size_t>(part.bytes.size(), transfer.value ? 0 : part.value_size);
+  if (!base::MayAllocate(partition_.options().memory, base::MemoryUse::kReplica, bytes))
     return false;
   for (const ValuePart& part : piece.parts) {
     if (!Take(part)) return false;
   }
   give_up_ms_.reset();
-  if (!piece.is_last) {
-    ++transfer.sequence;
-    Ask({});
-    return true;
-  }
-  if (missing_.names().size() >= left_keys_) ++setbacks_;
-  left_keys_ = missing_.names().size();
   ask_due_ms_ = 0;
-  return false;
+  ++transfer.sequence;
+  if (!piece.is_last) Ask({});
+  return !piece.is_last;
 }
 
 bool KeyRestorer::Take(const ValuePart& part) {
+  if (!missing_.names().contains({part.key.database, part.key.name})) return true;
   std::optional<storage::ValueBuilder>& value = transfer_->value;
   const uint64_t seed = partition_.keyspace().hash_seed();
-  const size_t bytes = value || part.value_size == 0 ? part.bytes.size() : part.value_size;
-  if (!base::MayAllocate(partition_.options().memory, base::MemoryUse::kReplica, bytes))
-    return false;
   storage::Result<storage::ItemPtr> item;
   if (value || !part.is_last) {
     if (!value) value.emplace(seed, part.value_size);
@@ -152,35 +172,34 @@ bool KeyRestorer::Take(const ValuePart& part) {
   return item.has_value();
 }
 
-// How long the peers may fail to help. Giving up costs a replica with a log only time, and a cache
-// some misses. A follower waits longer than its leader, which may miss keys too.
-uint64_t KeyRestorer::WaitMsMax() const {
-  constexpr uint64_t kShortMs = 2 * kKeyTransferSilenceMs;
-  constexpr uint64_t kBeforeLossMs = 30'000;
-  if (is_logged_) return kShortMs;
-  const uint64_t leader_ms = partition_.eviction().policy().evicts_any() ? kShortMs : kBeforeLossMs;
-  return state_.IsLeader() ? leader_ms : 2 * leader_ms;
+// A follower may be complete although it sends nothing: it lacks the memory, or is of version
+// 0.4.0. Returns false once that has been tried.
+bool KeyRestorer::HandOver() {
+  if (std::exchange(has_handed_over_, true) || state_.core().followers().empty()) return false;
+  state_.replica().TransferLeadership(ChoosePeer());
+  give_up_ms_.reset();
+  setbacks_ = 0;
+  return true;
 }
 
 // Without a log, a rebuild usually loses the replica. A leader cannot get a snapshot then, so it
 // rather gives up the few keys than the whole partition.
 void KeyRestorer::GiveUp(bool may_wait) {
   transfer_.reset();
+  status_.RequestFlush();
   raft::Replica& replica = state_.replica();
   const std::string count = " keys=" + std::to_string(missing_.names().size());
   if (is_logged_ || !may_wait || missing_.is_unknown() || !state_.IsLeader()) {
     status_.Report("rebuilds its keyspace, because it cannot fetch what it has taken back" + count);
     replica.Unload();
-    status_.RequestFlush();
     return recovery_.Rebuild();
   }
-  if (!replica.MayCompleteBy()) return;
+  if (HandOver() || !replica.MayCompleteBy()) return;
   status_.owner().Report(status_.host(), /*error=*/!partition_.eviction().policy().evicts_any(),
-                         "deletes the keys that no replica has any more" + count);
+                         "deletes the keys that no replica has sent" + count);
   state_.key_counts().evicted += missing_.names().size();
   replica.CompleteBy(missing_.Abandon());
   partition_.OnKeysRestored();
-  status_.RequestFlush();
 }
 
 void KeyRestorer::Complete() {

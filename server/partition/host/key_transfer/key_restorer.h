@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "base/memory_budget.h"
@@ -54,7 +55,7 @@ class KeyRestorer {
   void Ask(KeysRequest request);
   bool Continue();
   bool Take(const ValuePart& part);
-  uint64_t WaitMsMax() const;
+  bool HandOver();
   void GiveUp(bool may_wait);
   void Complete();
 
@@ -71,8 +72,10 @@ class KeyRestorer {
   uint64_t began_ms_ = 0;
   raft::Term term_ = 0;
   std::optional<uint64_t> give_up_ms_;  // Each piece and each election postpones it.
-  size_t left_keys_ = 0;                // After the last whole transfer.
-  int setbacks_ = 0;  // Counts the whole transfers that have not lowered that number.
+  std::set<storage::KeyName> asked_;    // By the last transfer.
+  size_t left_keys_ = 0;                // After the last transfer that has had a piece.
+  int setbacks_ = 0;                    // Counts such transfers that have not lowered that number.
+  bool has_handed_over_ = false;
 };
 
 }  // namespace server

@@ -41,7 +41,9 @@ bool KeySender::Continue(raft::NodeId node, Transfer& transfer) {
   const bool has_begun = piece.term != 0 || (request.sequence == 0 && Begin(transfer));
   if (!has_begun || request.transfer != piece.transfer || request.sequence != piece.sequence ||
       !Fill(transfer)) {
-    const KeysPiece refusal{.transfer = request.transfer, .sequence = request.sequence};
+    const KeysPiece refusal{.transfer = request.transfer,
+                            .sequence = request.sequence,
+                            .is_incomplete = partition_.state().replica().incomplete()};
     send_(node, base::EncodeFields(KeysMessage{.piece = refusal}));
     return false;
   }
