@@ -270,15 +270,14 @@ void LiveConfig::ReadAvailableMemory() {
   Publish();
 }
 
-std::string LiveConfig::Rewrite() {
+tl::expected<void, std::string> LiveConfig::Rewrite() {
   const Settings& settings = config_.settings();
   if (settings.aclfile.empty() && !settings.cluster_enabled) {
     auto lines = users_.Lines(settings.requirepass);
     if (!lines.empty() || !settings.users.empty()) config_.SetUsers(std::move(lines));
   }
   ++changes_;
-  const auto result = config_.Rewrite();
-  return result ? commands::OkReply() : commands::ErrorReply(result.error());
+  return config_.Rewrite();
 }
 
 void LiveConfig::ApplyLimits() {

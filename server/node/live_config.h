@@ -57,11 +57,10 @@ class LiveConfig {
     return std::make_shared<const Settings>(config_.settings());
   }
 
-  // These return a RESP reply.
-  // The values in `in_force` replace the configured ones.
+  // Returns a RESP reply. The values in `in_force` replace the configured ones.
   std::string Get(const std::vector<std::string>& patterns, int resp_version,
                   const std::map<std::string, std::string>& in_force) const;
-  std::string Rewrite();
+  tl::expected<void, std::string> Rewrite();  // A failure has the text of the error reply.
   // Applies all pairs, or none and returns the text of the error reply.
   tl::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);
 

@@ -62,8 +62,8 @@ void ShardServices::ConfigSet(Pairs pairs, bool whole_cluster, Answer answer) {
 
 void ShardServices::ConfigRewrite(Answer answer) {
   home_.Run([this, reply = home_.ReplyTo(std::move(answer))] {
-    std::string written = node_.config.Rewrite();
-    if (written != commands::OkReply()) return reply(std::move(written));
+    const auto written = node_.config.Rewrite();
+    if (!written) return reply(commands::ErrorReply(written.error()));
     node_.definitions.RecordFile(commands::AnswerOkOrError(reply));
   });
 }

@@ -61,10 +61,6 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
 
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
 
-bool IsStoredByCluster(const Setting& setting) {
-  return setting.when == When::kShared || setting.name == "requirepass";
-}
-
 }  // namespace
 
 std::string ConfigSetError(std::string_view name, const std::string& why) {

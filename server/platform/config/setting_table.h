@@ -135,4 +135,8 @@ bool IsClusterSetting(const Setting& setting);
 // Whether `name` is a setting with When::kShared.
 bool IsSharedSetting(std::string_view name);
 
+inline bool IsStoredByCluster(const Setting& setting) {
+  return setting.when == When::kShared || setting.name == "requirepass";
+}
+
 }  // namespace server

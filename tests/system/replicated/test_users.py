@@ -95,7 +95,8 @@ class Statements(Nodes):
         self.form("user default on >old ~* +@all", acl=True)
         call(self.node(0), "CONFIG", "SET", "requirepass", "new")
         self.expect("default", "new")
-        self.assertRaisesRegex(resp.ReplyError, "All nodes", call, self.node(0), "CONFIG", "SETLOCAL", "requirepass", "x")
+        self.assertRaisesRegex(resp.ReplyError, "All nodes", call, self.node(0),
+                               "CONFIG", "SETLOCAL", "requirepass", "x")
         self.restart(1, acl=True)  # A missing line opens nothing.
         self.expect("default", "new")
 
@@ -163,8 +164,8 @@ class Upgrade(Nodes):
             call(self.node(0), *command.split())
         for number in range(3):
             self.restart(number, *lines, acl=True, **options)
-            for user, words in {"default": ["old"], "app": ["new"], "gone": [], "plain": ["old"]}.items():
-                self.expect(user, *words)
+            for user, words in {"default": "old", "app": "new", "gone": "", "plain": "old"}.items():
+                self.expect(user, *words.split())
             self.assertEqual({call(node, "CONFIG", "GET", "timeout")[1] for node in self.nodes.servers}, {b"200"})
         self.restart(0, *lines[:3], acl=True)
         self.expect("plain")
