@@ -145,9 +145,35 @@ TEST_CASE("host: a follower that waits for its disk keeps the transfer alive") {
   fixture.executor.RunAll();
 }
 
+TEST_CASE("host: a follower stays in its term until it has installed an uncommitted snapshot") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  fixture.From(2, raft::Append{.term = 1, .prev = {1, 20}, .commit = 15});
+  fixture.From(2, Whole(1, {1, 20}));
+  fixture.From(3, raft::Heartbeat{.term = 2});
+  CHECK(fixture.term() == 1);
+  SUBCASE("it succeeds") {
+    fixture.executor.RunAll();
+    fixture.host->Flush();
+    CHECK(fixture.host->partition().commit() == 20);
+    fixture.From(3, raft::Heartbeat{.term = 2});
+    CHECK(fixture.term() == 2);
+  }
+  SUBCASE("it fails") {
+    store.fault = [](std::string_view operation) -> storage::Status {
+      if (operation != "ingest") return {};
+      return tl::unexpected(storage::Error{storage::Code::kIo, "EIO"});
+    };
+    fixture.executor.RunAll();
+    fixture.At(10);
+    CHECK(fixture.owner.lost.size() == 1);
+  }
+}
+
 TEST_CASE("host: a snapshot that is older than one being loaded does nothing") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
+  fixture.From(2, raft::Append{.term = 1, .prev = {1, 20}, .commit = 20});
   fixture.From(2, Whole(1, {1, 20}));
   fixture.executor.RunOne();  // Opens the file.
   fixture.executor.RunOne();  // Writes and ingests it.
