@@ -7,6 +7,7 @@ from pathlib import Path
 FOLDERS = "base|resp|raft|storage|discovery|server|tests|tools|k8s|docs"
 PROGRAM_OPTIONS = {"help", "version", "check-config"}
 NOT_SETTINGS = re.compile(r"seed-\d+|failpoints|binary|released")  # Other LOOMCACHE_ variables.
+REMOVED = {"pod-labels-master"}  # Only the changelog has these, with the step to take.
 INSTALLED = re.compile(r"tools/(admin|cluster|copy-from-redis|inspect)(?![\w/-])")  # As loomcache-NAME.
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 
@@ -43,7 +44,7 @@ class Manual:
         others = self._read("tools/**/*", "tests/drivers/*", "tests/harness/**/*",
                             "k8s/**/*", "tests/**/*.cc", "tests/**/*.h", "tests/**/*.toml", "CMake*",
                             "tests/CMake*", ".ci/*", "Dockerfile")
-        self.words = set(re.findall(r"\w+(?:-\w+)*", self.product + others)) | self.commands
+        self.words = set(re.findall(r"\w+(?:-\w+)*", self.product + others)) - REMOVED | self.commands
 
     def _read(self, *patterns: str) -> str:
         paths = (path for pattern in patterns for path in self.root.glob(pattern))
@@ -86,7 +87,8 @@ class Manual:
             else:
                 missing += self._code(previous + line)
                 previous = ""
-            yield from ((number, what) for what in dict.fromkeys(missing))
+            known = {f"name {name}" for name in REMOVED} if page.name == "CHANGELOG.md" else set()
+            yield from ((number, what) for what in dict.fromkeys(missing) if what not in known)
 
     def _links(self, page: Path, line: str) -> Iterator[str]:
         for path, anchor in LINK.findall(line):
