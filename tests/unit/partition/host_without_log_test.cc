@@ -86,6 +86,8 @@ TEST_CASE("host: a leader deletes the missing keys that no peer has, and keeps t
   REQUIRE_FALSE(fixture.host->partition().serving());
   for (int i = 0; i < 1000 && !fixture.host->partition().serving(); ++i) {
     fixture.At(fixture.now_ms + 50);
+    // After a handover that has failed, it must be elected again.
+    fixture.From(2, raft::VoteReply{.term = fixture.term(), .granted = true});
     fixture.Acknowledge();
   }
   REQUIRE(fixture.host->partition().serving());
