@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <cstdlib>
+
 #include "storage/disk/data_directory.h"
 #include "tests/simulation/cluster/sim_cluster.h"
 #include "tests/simulation/simulated_disk.h"
@@ -16,7 +18,10 @@ class Fleet final : private NodeObserver {
   using State = server::RegistryNode::State;
   using Seats = std::vector<Seat>;
 
-  explicit Fleet(Plan plan) : cluster(std::move(plan)) { cluster.Observe(*this); }
+  explicit Fleet(Plan plan) : cluster(std::move(plan)) {
+    cluster.journal.set_verbose(std::getenv("LOOM_SEED") != nullptr);
+    cluster.Observe(*this);
+  }
   ~Fleet() override { CHECK(cluster.violation() == ""); }
 
   // Starts all nodes but the last `spare` ones, and writes "first" to all keys.
