@@ -32,8 +32,8 @@ spec:
                 values: ["true"]
       ports:
         - port: 6379
-        - port: 6381  # Of the component `master-port`.
         - port: 8080
+        - port: 6381  # Of the component `master-port`.
   egress:
     - to:
         - podSelector:

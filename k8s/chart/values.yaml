@@ -96,7 +96,7 @@ podSecurityContext:
 networkPolicy:
   # Admit only pods with the label loomcache-client=true.
   enabled: true
-  # Further NetworkPolicy rules.
+  # Further NetworkPolicy rules. One for port 6379 also admits 6381, and one for 6380 also 6382.
   extraIngress: []
   extraEgress: []
 

@@ -10,32 +10,20 @@
 {{- if mod . 1024 }}{{ . }}mb{{ else }}{{ div . 1024 }}gb{{ end -}}
 {{- end -}}
 
-{{/* Not empty if the image is older than 0.4.0. */}}
-{{- define "loomcache.isOldImage" -}}
-{{- if regexMatch "^v?0[.][123][.]" (toString .Values.image.tag) }}yes{{ end -}}
-{{- end -}}
-
 {{/* Not empty if a Service leads to the master. */}}
 {{- define "loomcache.hasMaster" -}}
 {{- if and (.Values.service).master .Values.cluster.enabled (eq .Values.cluster.view "one-redis") }}yes{{ end -}}
 {{- end -}}
 
-{{/* Not empty if the Services lead to ports at which every pod presents itself as the master. They came with 0.5.0. */}}
+{{/* Not empty if the Services lead to ports at which every pod presents itself as the master. */}}
 {{- define "loomcache.hasMasterPort" -}}
-{{- $isOld := regexMatch "^v?0[.][1-4][.]" (toString .Values.image.tag) -}}
-{{- if and .Values.cluster.enabled (eq .Values.cluster.view "one-redis") (not $isOld) }}yes{{ end -}}
+{{- if and .Values.cluster.enabled (eq .Values.cluster.view "one-redis") }}yes{{ end -}}
 {{- end -}}
 
 {{/* Not empty if keys and the console need TLS, and so have a port of their own. */}}
 {{- define "loomcache.hasHttps" -}}
 {{- $isOff := eq (toString (get (.Values.settings | default dict) "https-port")) "0" -}}
-{{- if and .Values.tls.only (not $isOff) (not (include "loomcache.isOldImage" .)) }}yes{{ end -}}
-{{- end -}}
-
-{{/* The data that an old image can hold in the container. A newer one follows the container's limit by itself. */}}
-{{- define "loomcache.maxmemory" -}}
-{{- $megabytes := include "loomcache.megabytes" .Values.resources.limits.memory | int64 -}}
-{{- include "loomcache.size" (ternary (div (mul $megabytes 3) 4) (div $megabytes 2) (ge $megabytes 1024)) -}}
+{{- if and .Values.tls.only (not $isOff) }}yes{{ end -}}
 {{- end -}}
 
 {{/* The mode of tiering, or empty without it. YAML reads `yes` as a boolean, and older values lack `tiering`. */}}
@@ -57,24 +45,20 @@ free space. The server's own default does not do: in an emptyDir, it sees the ma
 {{- end -}}
 {{- end -}}
 
-{{/*
-Not empty if `threads` defaults to auto. An installation that has never set it stays with one thread, so that it can still
-be rolled back to 0.2.0. Images before 0.3.0 do not know the word.
-*/}}
+{{/* Not empty if `threads` defaults to auto. An installation that has never set it stays with one thread. */}}
 {{- define "loomcache.automaticThreads" -}}
 {{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "loomcache.name" .) | dig "data" dict -}}
-{{- $isOld := or (and $before (not (hasKey $before "LOOMCACHE_THREADS"))) (regexMatch "^v?0[.][12][.]" (toString .Values.image.tag)) -}}
+{{- $isOld := and $before (not (hasKey $before "LOOMCACHE_THREADS")) -}}
 {{- if not (or $isOld (hasKey (.Values.settings | default dict) "io-threads")) }}yes{{ end -}}
 {{- end -}}
 
 {{/* The server's settings as variables. */}}
 {{- define "loomcache.settings" -}}
-{{- $all := dict "http-port" 8080 "protected-mode" "yes" -}}
+{{- $all := dict "http-port" 8080 "protected-mode" "yes" "maxmemory" "0" -}}
 {{- if eq .Values.profile "cache" -}}
-  {{- $all = merge $all (dict "profile" "cache" "maxmemory" "0") -}}
-{{- else -}}
-  {{- $_ := set $all "maxmemory" (ternary "0" (include "loomcache.maxmemory" .) (empty (include "loomcache.isOldImage" .))) -}}
-  {{- if not .Values.cluster.enabled }}{{ $_ := set $all "appendfsync" "always" }}{{ end -}}
+  {{- $_ := set $all "profile" "cache" -}}
+{{- else if not .Values.cluster.enabled -}}
+  {{- $_ := set $all "appendfsync" "always" -}}
 {{- end -}}
 {{- with include "loomcache.tiering" . -}}
   {{- $maxDisk := include "loomcache.tieringMegabytes" $ | include "loomcache.size" -}}

@@ -1,6 +1,9 @@
 {{- /* Refuses values that contradict each other, and upgrades that would break the cluster. It renders nothing. */ -}}
 {{- $name := include "loomcache.name" . -}}
 {{- with .Values -}}
+{{- if regexMatch "^v?0[.][0-4]([^0-9]|$)" (toString .image.tag) -}}
+  {{- fail (printf "image.tag %s is older than this chart, which needs 0.5.0 or newer: change or remove image.tag, or use the chart of that version" .image.tag) -}}
+{{- end -}}
 {{- if and (not .cluster.enabled) (gt (int (.replicas | default 1)) 1) -}}
   {{- fail "replicas above 1 need cluster.enabled: single servers would each have their own keys" -}}
 {{- end -}}

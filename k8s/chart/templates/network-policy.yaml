@@ -51,10 +51,18 @@ spec:
         - ipBlock: {cidr: {{ quote . }}}
         {{- end }}
       ports:
-        - port: {{ ternary 6380 6379 .Values.tls.enabled }}
-        - port: {{ ternary 6382 6381 .Values.tls.enabled }}
+        - port: {{ ternary "redis-tls" "redis" .Values.tls.enabled }}
     {{- end }}
-    {{- with .Values.networkPolicy.extraIngress }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- /* A rule for a client port admits both the pod's own port and the one that the Services lead to. */}}
+    {{- $twins := merge (dict "redis" 6379 "redis-tls" 6380) $masterPorts }}
+    {{- range $rule := deepCopy (.Values.networkPolicy.extraIngress | default list) }}
+      {{- range $port := $rule.ports }}
+        {{- with get $twins (toString $port.port) }}
+          {{- $_ := set $rule "ports" (append $rule.ports (merge (dict "port" .) (pick $port "protocol"))) }}
+        {{- end }}
+      {{- end }}
+      {{- list $rule | toYaml | nindent 4 }}
+    {{- end }}
   egress:
     - to:
         - podSelector:

@@ -14,6 +14,7 @@ spec:
     - from:
         - ipBlock:
             cidr: 192.0.2.0/24
+      # The names that the Service may lead to. Only the component `tls` has the second.
       ports:
-        - port: 6379
-        - port: 6381
+        - port: redis
+        - port: redis-tls

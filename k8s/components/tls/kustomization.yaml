@@ -25,6 +25,10 @@ patches:
     target:
       kind: StatefulSet
       annotationSelector: loomcache/master-port
+  - path: plaintext-ports.yaml
+    target:
+      kind: NetworkPolicy
+      name: loomcache
   - path: headless-service.yaml
   - path: services.yaml
     target:

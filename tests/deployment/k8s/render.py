@@ -108,6 +108,9 @@ class _Renderer:
         if set(patch) - {"target"} != {"path"}:
             raise ValueError(f"{folder}: only patches by path are handled")
         for change in load(read(folder, patch["path"])):
+            if isinstance(change, list):
+                apply_operations(self.find(things, (patch["target"]["kind"], patch["target"]["name"])), change)
+                continue
             if wanted := patch.get("target"):
                 assert set(wanted) in ({"kind", "name"}, {"kind", "annotationSelector"}), wanted
                 targets = [thing for thing in things if thing["kind"] == wanted["kind"]
@@ -228,6 +231,22 @@ class _Renderer:
             if (kind, place.get("name")) in renamed:
                 place["name"] = renamed[kind, place["name"]]
         return things
+
+
+def apply_operations(thing, operations):
+    """A JSON patch that adds fields, and tests, replaces or removes anything."""
+    for operation in operations:
+        *parents, last = (int(step) if step.isdigit() else step for step in operation["path"].split("/")[1:])
+        place = thing
+        for parent in parents:
+            place = place[parent]
+        if operation["op"] == "test":
+            assert place[last] == operation["value"], operation
+        elif operation["op"] == "remove":
+            del place[last]
+        else:
+            assert operation["op"] == "replace" or (operation["op"] == "add" and isinstance(last, str)), operation
+            place[last] = operation["value"]
 
 
 def named_places(things):

@@ -309,6 +309,12 @@ def security(m):
             yield "a Role allows more than to read the cluster's own pods, and to change the master's Service"
 
 
+def admitted(m, port):
+    """The container's ports that an entry of a NetworkPolicy admits."""
+    first = m.ports.get(port["port"], port["port"])
+    return {each for each in m.ports.values() if isinstance(first, int) and first <= each <= port.get("endPort", first)}
+
+
 def network(m):
     policies = m.of_kind("NetworkPolicy")
     dns = {("UDP", 53), ("TCP", 53)}
@@ -317,8 +323,8 @@ def network(m):
         spec = policy["spec"]
         for rule in spec.get("ingress", ()):
             for port in rule["ports"]:
-                within.add(port["port"])
-                if port["port"] not in (*m.ports.values(), *map(MASTER_PORTS.get, m.ports.values())):
+                within |= admitted(m, port)
+                if not admitted(m, port) and port["port"] not in ("redis-tls", *MASTER_PORTS.values()):
                     yield f"NetworkPolicy: lets {port['port']} in, which is no port of the container"
         for rule in spec.get("egress", ()):
             for port in rule["ports"]:

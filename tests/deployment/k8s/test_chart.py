@@ -81,9 +81,10 @@ def essence(things: list[Thing]) -> Thing:
             "rights": [role["rules"] for role in manifests.of_kind("Role")],
             "specs": {render.identity(thing): plain(thing["spec"]) for thing in manifests.things
                       if thing["kind"] in ("StatefulSet", "Service", "PodDisruptionBudget")},
-            "network": sorted(yaml.safe_dump([way, plain(rule.get("from") or rule.get("to")), port])
-                              for spec in policies for way in ("ingress", "egress") for rule in spec.get(way, ())
-                              for port in rule["ports"])}
+            "network": sorted({yaml.safe_dump([way, plain(rule.get("from") or rule.get("to")), each])
+                               for spec in policies for way in ("ingress", "egress") for rule in spec.get(way, ())
+                               for port in rule["ports"]
+                               for each in (rules.admitted(manifests, port) if way == "ingress" else [port])})}
 
 
 def password(things: list[Thing]) -> bytes:
@@ -155,14 +156,19 @@ class Chart(unittest.TestCase):
         self.assertEqual({path["path"]: path["backend"]["service"]["port"]["name"] for path in paths},
                          {"/v1/keys": "https", "/v1/leases": "https", "/v1/tags": "https"})
 
-    def test_only_an_old_image_gets_a_fixed_maxmemory(self) -> None:
-        for tag, expected in ("", "0"), ("0.3.0", "1536mb"):
-            self.assertEqual(rules.Manifests(helm.template({"image": {"tag": tag}})).settings()["maxmemory"], expected)
+    def test_further_rules_of_the_policy_admit_both_the_services_and_the_pods_own_ports(self) -> None:
+        for given, expected in (6379, {6379, 6381}), (6380, {6380, 6382}), ("redis-tls", {6380, 6382}), (8080, {8080}):
+            extra = [{"from": [{"podSelector": {}}]}, {"ports": [{"port": given, "protocol": "TCP"}]}]
+            things = helm.template({"tls": TLS, "networkPolicy": {"extraIngress": extra}})
+            *_, without_ports, rule = helm.one(things, "NetworkPolicy", "loomcache")["spec"]["ingress"]
+            self.assertEqual(without_ports, extra[0])
+            manifests = rules.Manifests(things)
+            self.assertEqual({each for port in rule["ports"] for each in rules.admitted(manifests, port)}, expected)
 
     def test_the_services_of_one_redis_lead_to_ports_that_the_image_opens(self) -> None:
         cases: list[tuple[Thing, dict[str, int]]] = [
             ({}, {"redis": 6381}), ({"tls": TLS}, {"redis": 6381, "redis-tls": 6382}),
-            ({"tls": TLS | {"only": True}}, {"redis-tls": 6382}), ({"image": {"tag": "0.4.0"}}, {"redis": 6379})]
+            ({"tls": TLS | {"only": True}}, {"redis-tls": 6382})]
         for values, expected in cases:
             ports = rules.Manifests(helm.template(values)).ports
             self.assertEqual({name: port for name, port in ports.items() if name.startswith("redis")}, expected)
@@ -212,8 +218,7 @@ class Chart(unittest.TestCase):
         self.assertEqual([threads({}), threads({}, before), threads({"settings": {"threads": 3}})],
                          ["auto", "auto", "3"])
         del helm.one(before, "ConfigMap", "loomcache")["data"]["LOOMCACHE_THREADS"]
-        self.assertEqual([threads({}, before), threads({"settings": {"io-threads": 3}}),
-                          threads({"image": {"tag": "0.2.0"}})], [None] * 3)
+        self.assertEqual([threads({}, before), threads({"settings": {"io-threads": 3}})], [None] * 2)
 
     def test_the_service_prefers_the_zone_of_the_client_where_kubernetes_can(self) -> None:
         cases: list[tuple[Thing, str, str | None]] = [
@@ -305,6 +310,7 @@ class Chart(unittest.TestCase):
             ({"tiering": {"mode": "yes", "maxDisk": "10Gi"}}, "below persistence.size"),
             ({"tiering": {"mode": "yes"}, "persistence": {"size": "1Gi"}}, "no room for values"),
             ({"settings": {"tiering": True}}, "use tiering.mode"),
+            ({"image": {"tag": "0.4.0"}}, "image.tag 0.4.0 is older"), ({"image": {"tag": "v0.3"}}, "is older"),
             ({"backup": {"s3": {"bucket": "b"}}}, "backup.s3.existingSecret")]
         for values, said in cases:
             with self.subTest(values), self.assertRaisesRegex(helm.Refused, said):

@@ -89,6 +89,22 @@ class Overlays(unittest.TestCase):
         binding = things["RoleBinding", name]
         self.assertEqual((binding["roleRef"]["name"], binding["subjects"][0]["name"]), (name, name))
 
+    def admitted_after(self, folder: str, policy: str, rule: int, operation: dict[str, object]) -> set[int]:
+        things = render.render(FOLDERS[folder])
+        if policy == "loomcache-external":
+            things += render.load(render.read(image.ROOT, "k8s/components/external/network-policy.yaml"))
+        patched = by_identity(things)["NetworkPolicy", policy]["spec"]["ingress"][rule]
+        render.apply_operations(patched, [operation])
+        return {each for port in patched["ports"] for each in rules.admitted(rules.Manifests(things), port)}
+
+    def test_with_tls_removing_port_6379_from_the_policy_closes_all_plaintext(self) -> None:
+        self.assertEqual(self.admitted_after("replicated-tls", "loomcache", 1, {"op": "remove", "path": "/ports/0"}),
+                         {8080})
+
+    def test_an_external_policy_that_is_patched_to_6380_admits_tls_and_only_tls(self) -> None:
+        to_tls: dict[str, object] = {"op": "replace", "path": "/ports/0/port", "value": 6380}
+        self.assertEqual(self.admitted_after("replicated-tls", "loomcache-external", 0, to_tls), {6380, 6382})
+
     def test_kube_prometheus_stack_finds_the_service_monitor(self):
         (monitor,) = rules.Manifests(render.render(FOLDERS["everything"])).of_kind("ServiceMonitor")
         self.assertIn("release", monitor["metadata"]["labels"])
