@@ -30,6 +30,11 @@ Result<SlotSet> OwnSlots(std::string_view nodes) {
   return slots;
 }
 
+// On its master port, a follower of LoomCache says role:master too.
+bool IsMaster(const Info& info) {
+  return Field(info, info.contains("true_role") ? "true_role" : "role") == "master";
+}
+
 }  // namespace
 
 Position PositionIn(const Info& info) {
@@ -54,8 +59,7 @@ Result<Source> Source::Open(const client::Url& url) {
   source.has_pexpiretime_ = std::strtol(Field(*info, "redis_version").c_str(), nullptr, 10) >= 7;
   // A replica that the user names is copied itself. A follower of LoomCache is not: it forwards
   // reads, so their results would be ahead of its stream.
-  source.needs_master_ =
-      source.is_cluster_ || source.is_one_redis_ || Field(*info, "role") == "master";
+  source.needs_master_ = source.is_cluster_ || source.is_one_redis_ || IsMaster(*info);
   source.replication_id_ = Field(*info, "master_replid");
   source.known_ = {url.address};
   AddUnknown(source.known_, RelatedServers(*info));
@@ -145,7 +149,7 @@ Result<Layout> Source::AskSingle(const Address& address) {
   const Result<Info> info = AskInfo(address, "replication");
   if (!info) return tl::unexpected(info.error());
   std::vector<Address> related = RelatedServers(*info);
-  if (Field(*info, "role") != "master") {
+  if (!IsMaster(*info)) {
     AddUnknown(known_, related);
     return Fail(Code::kRefused, "TRYAGAIN " + address.ToString() + " is a replica");
   }

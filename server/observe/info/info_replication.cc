@@ -72,6 +72,10 @@ std::string ReplicationSection(const InfoParts& parts) {
          commands::RoleFields(commands::PresentedSetFor(parts.caller.services(), parts.client))) {
       section.Add(name, value);
     }
+    // `role` is always master on the master ports.
+    const bool is_master =
+        commands::ReplicaSetFor(parts.caller.services(), parts.client).is_master();
+    section.Add("true_role", is_master ? "master" : "slave");
     AddReplicaLines("psync_replica", status, section);
   } else {
     AddRedisRole(parts, section);

@@ -164,6 +164,16 @@ class FromLoomCache(Copying):
         self.assertEqual([new[1].call("GET", key) for key in "ab"], [b"1", b"2"])
         self.assertIn("cluster-view forwarding", self.copy(new[0], self.redis()).ends(1))
 
+    def test_through_the_master_port_of_a_follower_the_leader_is_copied(self) -> None:
+        old = self.deploy(sys.argv[1], "--partitions 1", view="one-redis", serves=["master"], until="healed")
+        first, new = leader(old), self.loomcache()
+        first.call("SET", "key", "value")
+        follower = next(node for node in old if node is not first)
+        tool = self.follow(f"redis://127.0.0.1:{follower.ports['master']}", new)
+        self.assertEqual([node for node in old if "psync_replica0" in node.info()], [first])
+        tool.finish()
+        self.assertEqual(new.call("GET", "key"), b"value")
+
     def test_three_nodes_as_one_with_repairs_under_writes(self) -> None:
         old, new, chance = self.loomcache_cluster(ONE_REDIS), self.loomcache_cluster(), random.Random(SEED)
         first = leader(old)
