@@ -14,6 +14,7 @@
 #include "server/api/peer_status.h"
 #include "server/api/replica_set.h"
 #include "server/api/resize_request.h"
+#include "server/api/topology.h"
 #include "server/platform/acl/denials.h"
 #include "server/platform/acl/users.h"
 
@@ -164,6 +165,8 @@ class RelayApi {
   // Tells the other nodes of CLIENT PAUSE or UNPAUSE, ahead of any later question.
   virtual void SharePause(const PauseState& pause) = 0;
   virtual void ShareHold(const MigrationHold& hold) = 0;  // The same for MIGRATE.
+  // Tells the other nodes that `client`, of MapsOfClients, has got the slot map of `topology`.
+  virtual void ShareShownMap(std::string client, TopologyPtr topology) = 0;
 };
 
 // What commands ask of a cluster that shows itself as one Redis. Any thread may call it.

@@ -44,7 +44,7 @@ struct NodeCounters {
   Cursors cursors;
   StoppedIndexes stopped_indexes;
   Shortages shortages;
-  MapsOfHosts maps_of_hosts;
+  MapsOfClients maps_of_clients;
 };
 
 // CLIENT PAUSE

@@ -1,8 +1,23 @@
 #include "server/api/shown_maps.h"
 
 #include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "base/field_codec.h"
 
 namespace server {
+namespace {
+
+struct EncodedMap {
+  std::string own;
+  std::vector<raft::NodeId> others;
+
+  static auto Fields(auto& self) { return std::tie(self.own, self.others); }
+};
+
+}  // namespace
 
 bool ShownMap::Names(raft::NodeId master) const {
   return std::ranges::binary_search(others, master);
@@ -12,30 +27,66 @@ bool ShownMap::LacksMasterOf(const ShownMap& other) const {
   return !std::ranges::includes(others, other.others);
 }
 
-void MapsOfHosts::Add(const std::string& host, const ShownMapPtr& map, int64_t now_ms) {
-  const std::lock_guard lock(mutex_);
-  if (hosts_.size() == kHostsMax && !hosts_.contains(host)) {
-    const auto asked_ms = [](const auto& each) { return each.second.last_ms; };
-    hosts_.erase(std::ranges::min_element(hosts_, {}, asked_ms));
+std::string ShownMap::Encode() const {
+  return base::EncodeFields(EncodedMap{.own = own.ToString(), .others = others});
+}
+
+std::optional<ShownMap> ShownMap::Decode(std::string_view bytes) {
+  const std::optional<EncodedMap> map = base::DecodeKnownFields<EncodedMap>(bytes);
+  if (!map || !std::ranges::is_sorted(map->others)) return std::nullopt;
+  const std::optional<discovery::SlotSet> slots = discovery::SlotSet::Parse(map->own);
+  if (!slots) return std::nullopt;
+  return ShownMap{.own = *slots, .others = map->others};
+}
+
+std::vector<raft::NodeId> MapsOfClients::Entry::KnownMasters(int64_t now_ms) const {
+  if (now_ms >= earlier_until_ms) return last->others;
+  std::vector<raft::NodeId> both;
+  std::ranges::set_intersection(earlier_masters, last->others, std::back_inserter(both));
+  return both;
+}
+
+void MapsOfClients::Entry::Replace(ShownMapPtr map, int64_t now_ms) {
+  if (last && last->LacksMasterOf(*map)) {
+    earlier_masters = KnownMasters(now_ms);
+    earlier_until_ms = now_ms + kRecentMs;
   }
-  Maps& maps = hosts_[host];
-  maps.last = map;
-  maps.last_ms = now_ms;
-  if (maps.smallest && maps.smallest->LacksMasterOf(*map) && !map->LacksMasterOf(*maps.smallest))
-    return;
-  maps.smallest = map;
-  maps.smallest_ms = now_ms;
+  last = std::move(map);
+  last_ms = now_ms;
 }
 
-std::optional<MapsOfHosts::Maps> MapsOfHosts::Find(const std::string& host) const {
-  const std::lock_guard lock(mutex_);
-  const auto found = hosts_.find(host);
-  return found == hosts_.end() ? std::nullopt : std::optional(found->second);
+std::string MapsOfClients::ClientOf(const std::string& host, std::string_view library) {
+  constexpr size_t kLibraryBytesMax = 64;
+  return host + " " + std::string(library.substr(0, kLibraryBytesMax));
 }
 
-void MapsOfHosts::Forget(const std::string& host) {
+bool MapsOfClients::Add(const std::string& client, ShownMapPtr map, std::optional<uint64_t> sent_at,
+                        int64_t now_ms) {
   const std::lock_guard lock(mutex_);
-  hosts_.erase(host);
+  if (clients_.size() == kClientsMax && !clients_.contains(client)) {
+    const auto asked_ms = [](const auto& each) { return each.second.last_ms; };
+    clients_.erase(std::ranges::min_element(clients_, {}, asked_ms));
+  }
+  Entry& entry = clients_[client];
+  entry.Replace(std::move(map), now_ms);
+  return std::exchange(entry.sent_at, sent_at) != sent_at;
+}
+
+std::optional<MapsOfClients::Maps> MapsOfClients::Find(const std::string& client,
+                                                       int64_t now_ms) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = clients_.find(client);
+  // No library sends a node anything by a map that gives it no slots.
+  if (found == clients_.end() || found->second.last->own.empty()) return std::nullopt;
+  return Maps{.last = found->second.last, .known_masters = found->second.KnownMasters(now_ms)};
+}
+
+void MapsOfClients::Inform(const std::string& client, ShownMapPtr current, int64_t now_ms) {
+  const std::lock_guard lock(mutex_);
+  const auto found = clients_.find(client);
+  if (found == clients_.end()) return;
+  found->second.Replace(std::move(current), now_ms);
+  found->second.sent_at.reset();
 }
 
 }  // namespace server

@@ -189,7 +189,7 @@ void FanOut(Services& services, const Session& session, PartitionCall call,
   const Verb verb = call.steps.front().command->verb();
   if (verb == Verb::kSwapDatabases && !MaySwap(*services.topology()))
     return answer(Outcome::Of(Outcome::Status::kNoLeader));
-  const KeyspaceCoverage coverage(session, verb,
+  const KeyspaceCoverage coverage(services.state, session, verb,
                                   call.caller.IsForwarded(services.settings().forwards()));
   const auto split = [coverage](const Services& node, const PartitionCall& whole) {
     CommandParts parts = SplitKeyspace(node, coverage, whole);

@@ -1,7 +1,10 @@
 #include "server/client/keyspace_coverage.h"
 
+#include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "server/client/routing.h"
 
@@ -34,43 +37,63 @@ bool WouldFlushPartOfPartition(const ShardState& state, const ShownMap& map) {
   return false;
 }
 
-bool IsConnectionOutdated(const ShardState& state, const Session& session, Verb verb) {
-  const ConnectionMap& known = session.expects.slots;
-  if (!known.map || ListsKeys(verb)) return false;
-  const ShownMap& now = *state.shown_map;
-  const bool lacks_master = known.map->LacksMasterOf(now);
-  if (known.has_asked)
-    return lacks_master || (FlushesKeys(verb) && !now.own.Without(known.map->own).empty());
-  if (!lacks_master || !FlushesKeys(verb)) return false;
-  // A library has connected by the map of that time, and GLIDE would repeat a refused flush without
-  // loading another. A person at redis-cli has seen no map.
-  return session.info.library_name.empty() || WouldFlushPartOfPartition(state, *known.map);
+std::string ClientOf(const Session& session) {
+  return MapsOfClients::ClientOf(ClientOrigin::HostOf(session.origin.address),
+                                 session.info.library_name);
 }
 
-// Only for a connection that says nothing about the map by which its client sends.
-bool IsHostOutdated(const ShardState& state, const Session& session, Verb verb) {
+// Nullopt for a connection that has asked, because its own map is better evidence.
+std::optional<MapsOfClients::Maps> MapsOfClient(const ShardState& state, const Session& session) {
+  if (session.expects.slots.has_asked) return std::nullopt;
+  return state.counters.maps_of_clients.Find(ClientOf(session), state.time.wall_ms);
+}
+
+// Names only the masters that are in every map by which the client may send.
+ShownMapPtr MapToListBy(const ShardState& state, const Session& session) {
+  const ShownMapPtr& own = session.expects.slots.map;
+  std::optional<MapsOfClients::Maps> maps = MapsOfClient(state, session);
+  if (!maps) return own;
+  if (own) std::erase_if(maps->known_masters, [&](raft::NodeId id) { return !own->Names(id); });
+  return std::make_shared<const ShownMap>(
+      ShownMap{.own = {}, .others = std::move(maps->known_masters)});
+}
+
+// Not null if a library has got an outdated map, has connected in its time, and has got none since.
+// A refusal would not do, because GLIDE repeats the flush at the same nodes.
+ShownMapPtr MapToFlushBy(const ShardState& state, const Session& session) {
+  const ShownMapPtr& own = session.expects.slots.map;
+  if (!own || !own->LacksMasterOf(*state.shown_map) || session.info.library_name.empty())
+    return nullptr;
+  const std::optional<MapsOfClients::Maps> maps = MapsOfClient(state, session);
+  if (!maps || maps->last->others != own->others) return nullptr;
+  return WouldFlushPartOfPartition(state, *maps->last) ? nullptr : maps->last;
+}
+
+bool IsOutdated(const ShardState& state, const Session& session, Verb verb) {
   const ConnectionMap& known = session.expects.slots;
   const ShownMap& now = *state.shown_map;
-  if (verb == Verb::kCountKeys || known.has_asked || (known.map && known.map->LacksMasterOf(now)))
-    return false;
-  const std::optional<MapsOfHosts::Maps> maps =
-      state.counters.maps_of_hosts.Find(ClientOrigin::HostOf(session.origin.address));
-  if (!maps) return false;
-  if (FlushesKeys(verb)) return maps->last->LacksMasterOf(now);
-  // An older connection lists all that the node has led since.
-  return maps->smallest->LacksMasterOf(now) && session.info.created_ms >= maps->smallest_ms;
+  const bool lacks_master = known.map && known.map->LacksMasterOf(now);
+  if (verb == Verb::kCountKeys) return known.has_asked && lacks_master;
+  if (known.has_asked)
+    return lacks_master || (known.map && !now.own.Without(known.map->own).empty());
+  if (lacks_master) return MapToFlushBy(state, session) == nullptr;
+  const std::optional<MapsOfClients::Maps> maps = MapsOfClient(state, session);
+  return maps && maps->last->LacksMasterOf(now);
 }
 
 }  // namespace
 
-KeyspaceCoverage::KeyspaceCoverage(const Session& session, Verb verb, bool is_forwarded)
-    : known_(session.expects.slots) {
+KeyspaceCoverage::KeyspaceCoverage(const ShardState& state, const Session& session, Verb verb,
+                                   bool is_forwarded)
+    : topology_count_(session.expects.slots.topology_count) {
   if (is_forwarded || verb == Verb::kSwapDatabases || ScansAsReplica(session, verb)) {
     kind_ = Kind::kWhole;
   } else if (ListsKeys(verb)) {
     kind_ = Kind::kList;
+    map_ = MapToListBy(state, session);
   } else if (FlushesKeys(verb)) {
     kind_ = Kind::kFlush;
+    map_ = MapToFlushBy(state, session);
   }
 }
 
@@ -82,25 +105,21 @@ bool KeyspaceCoverage::Covers(const ShardState& state, uint32_t partition) const
   // During an election, the map names a replica in place of the leader.
   if (state.shown_map && state.shown_map->own.Contains(slots.ranges().front().first)) return true;
 
-  const bool is_missed = known_.map && HasUnknownLeader(state, *known_.map, partition);
-  if (kind_ == Kind::kFlush) return is_missed && slots.Without(known_.map->own).empty();
+  const bool is_missed = map_ && HasUnknownLeader(state, *map_, partition);
+  if (kind_ == Kind::kFlush) return is_missed && slots.Without(map_->own).empty();
   return is_missed ||
-         (partition < state.led_until.size() && state.led_until[partition] > known_.topology_count);
+         (partition < state.led_until.size() && state.led_until[partition] > topology_count_);
 }
 
 bool RefusesOutdatedMap(const ShardState& state, Session& session, const Command& command) {
   const Verb verb = command.verb();
-  if (!ListsKeys(verb) && !FlushesKeys(verb) && verb != Verb::kCountKeys) return false;
+  if (!FlushesKeys(verb) && verb != Verb::kCountKeys) return false;
   if (!state.shown_map || state.partitions() == 1 || session.multi.open ||
-      Forwards(state, session) || ScansAsReplica(session, verb))
+      Forwards(state, session) || !IsOutdated(state, session, verb))
     return false;
-  if (IsConnectionOutdated(state, session, verb)) {
-    session.expects.slots = state.MapOfNewConnection();
-  } else if (!IsHostOutdated(state, session, verb)) {
-    return false;
-  }
   // Libraries repeat a command only a few times, so a node must not refuse it for each reason.
-  state.counters.maps_of_hosts.Forget(ClientOrigin::HostOf(session.origin.address));
+  session.expects.slots = state.MapOfNewConnection();
+  state.counters.maps_of_clients.Inform(ClientOf(session), state.shown_map, state.time.wall_ms);
   return true;
 }
 

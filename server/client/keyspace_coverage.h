@@ -15,7 +15,7 @@ namespace server {
 class KeyspaceCoverage {
  public:
   // `is_forwarded`: the command covers the whole cluster.
-  KeyspaceCoverage(const Session& session, Verb verb, bool is_forwarded);
+  KeyspaceCoverage(const ShardState& state, const Session& session, Verb verb, bool is_forwarded);
 
   bool Covers(const ShardState& state, uint32_t partition) const;
   // Whether the calls go to other leaders in any view.
@@ -25,7 +25,8 @@ class KeyspaceCoverage {
   enum class Kind { kWhole, kLed, kList, kFlush };
 
   Kind kind_ = Kind::kLed;
-  ConnectionMap known_;
+  ShownMapPtr map_;  // By which it covers masters that the client does not know. Null: none.
+  uint64_t topology_count_;  // When the connection got its map.
 };
 
 // Returns true if the command must get kOutdatedMapError. The client then counts as informed, so a

@@ -36,6 +36,7 @@ struct RelayMessage {
     kUnpause = 16,       // The pauses with a stamp below `number` have ended.
     kTracking = 17,      // The sender now tracks the reads of the receiver's client `number`.
     kHold = 18,          // `value` is a MigrationHold.
+    kShownMap = 19,      // The client `name` has got the ShownMap in `value`. Only in a lone frame.
   };
   Kind kind;
   uint64_t number = 0;

@@ -293,7 +293,7 @@ void Shard::SetTopology(TopologyPtr topology) {
   }
   const TopologyPtr before = std::exchange(state().topology, std::move(topology));
   if (state().clustered() && state().topology->formed) {
-    ShownMap shown = commands::ShownMapOf(*state().topology);
+    ShownMap shown = commands::ShownMapOf(*state().topology, state().topology->self);
     // Connections keep their maps, so equal ones are shared.
     if (!state().shown_map || *state().shown_map != shown)
       state().shown_map = std::make_shared<const ShownMap>(std::move(shown));

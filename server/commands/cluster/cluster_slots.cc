@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "server/api/node_apis.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
 #include "server/commands/cluster/cluster_commands.h"
@@ -22,15 +23,17 @@ Topology ShownTo(const SessionCall& call) {
   return shown;
 }
 
-// Remembers the map for KeyspaceCoverage. No library routes by CLUSTER MEMBERS, and none sends a
-// node anything if its map gives that node no slots.
+// Remembers the map for KeyspaceCoverage. No library routes by CLUSTER MEMBERS.
 std::vector<SlotRange> RangesShownTo(SessionCall& call, const Topology& topology) {
   const ShardState& state = call.node.state;
   call.session.expects.slots = {state.shown_map, state.topology_count, /*has_asked=*/true};
-  if (state.shown_map && !state.shown_map->own.empty() &&
-      !base::EqualsIgnoreCase(call.args[1], "members")) {
-    state.counters.maps_of_hosts.Add(ClientOrigin::HostOf(call.session.origin.address),
-                                     state.shown_map, state.time.wall_ms);
+  if (state.shown_map && !base::EqualsIgnoreCase(call.args[1], "members")) {
+    const std::string client = MapsOfClients::ClientOf(
+        ClientOrigin::HostOf(call.session.origin.address), call.session.info.library_name);
+    const bool is_new = state.counters.maps_of_clients.Add(
+        client, state.shown_map, state.topology_count, state.time.wall_ms);
+    if (is_new && call.node.relay != nullptr)
+      call.node.relay->ShareShownMap(client, state.topology);
   }
   return SlotRanges(topology);
 }

@@ -75,7 +75,7 @@ std::vector<SlotRange> SlotRanges(const Topology& topology) {
   return ranges;
 }
 
-ShownMap ShownMapOf(const Topology& topology) {
+ShownMap ShownMapOf(const Topology& topology, raft::NodeId node) {
   ShownMap shown{.own = {}, .others = {}, .has_all_leaders = !topology.partitions.empty()};
   std::set<raft::NodeId> masters;
   for (uint32_t id = 0; id < topology.map.partitions() && id < topology.partitions.size(); ++id) {
@@ -84,7 +84,7 @@ ShownMap ShownMapOf(const Topology& topology) {
     const raft::NodeId owner = OwnerOf(topology, topology.partitions[id]);
     if (owner == raft::kNobody || owner != topology.partitions[id].leader)
       shown.has_all_leaders = false;
-    if (owner == topology.self) {
+    if (owner == node) {
       shown.own = shown.own.With(slots);
     } else if (owner != raft::kNobody) {
       masters.insert(owner);

@@ -24,7 +24,7 @@ struct SlotRange {
 std::vector<SlotRange> SlotRanges(const Topology& topology);
 
 // The same owners as in SlotRanges, for a cluster that has formed.
-ShownMap ShownMapOf(const Topology& topology);
+ShownMap ShownMapOf(const Topology& topology, raft::NodeId node);
 
 // The ranges of one owner, merged wherever they touch, whatever their followers are.
 std::vector<SlotRange> RangesOf(const std::vector<SlotRange>& ranges, raft::NodeId owner);

@@ -6,6 +6,7 @@
 #include "base/field_codec.h"
 #include "base/parse_number.h"
 #include "base/system_random.h"
+#include "server/commands/cluster/cluster_view.h"
 #include "server/commands/session/client_view.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/peers/relayed_commands.h"
@@ -48,7 +49,8 @@ void NodeRelay::OnFrame(raft::NodeId from, std::string_view frame) {
     const std::optional<RelayMessage> lone = DecodeLoneFrame(own);
     if (!lone) return relay_.OnFrame(from, own, home_.state().time.slow_ms());
     if (lone->kind == RelayKind::kQuestion) OnQuestion(from, *lone, /*alone=*/true);
-    if (lone->kind == RelayKind::kAnswer) OnMessage(from, *lone);
+    if (lone->kind == RelayKind::kAnswer || lone->kind == RelayKind::kShownMap)
+      OnMessage(from, *lone);
   });
 }
 
@@ -202,6 +204,16 @@ void NodeRelay::ShareHold(const MigrationHold& hold) {
   });
 }
 
+void NodeRelay::ShareShownMap(std::string client, TopologyPtr topology) {
+  OnHome([this, client = std::move(client), topology = std::move(topology)] {
+    for (const ClusterNode& node : topology->nodes) {
+      if (node.id == topology->self || !node.connected) continue;
+      const std::string map = commands::ShownMapOf(*topology, node.id).Encode();
+      Send(node.id, {.kind = RelayKind::kShownMap, .name = client, .value = map}, /*alone=*/true);
+    }
+  });
+}
+
 void NodeRelay::OnPause(const RelayMessage& message) {
   if (message.number <= unpause_stamp_ || message.number == pause_stamp_) return;
   const auto now_ms = static_cast<int64_t>(home_.monotonic_ms());
@@ -243,6 +255,13 @@ void NodeRelay::OnMessage(raft::NodeId from, const RelayMessage& message) {
     case RelayKind::kHold:
       if (const auto hold = base::DecodeKnownFields<MigrationHold>(message.value))
         home_.clients().HoldWrites(*hold);
+      return;
+    case RelayKind::kShownMap:
+      if (std::optional<ShownMap> map = ShownMap::Decode(message.value)) {
+        home_.state().counters.maps_of_clients.Add(
+            std::string(message.name), std::make_shared<const ShownMap>(std::move(*map)),
+            std::nullopt, home_.state().time.wall_ms);
+      }
       return;
     case RelayKind::kMonitors:
       return SetMonitored(from, message.number != 0);

@@ -26,6 +26,7 @@ class NodeRelay final : public RelayApi {
   void Ask(uint32_t shard, Question question, Done done) override;
   void SharePause(const PauseState& pause) override;
   void ShareHold(const MigrationHold& hold) override;
+  void ShareShownMap(std::string client, TopologyPtr topology) override;
   void OnFrame(raft::NodeId from, std::string_view frame);
   // Passes a MONITOR line to the nodes that have such clients.
   void ShowToMonitors(std::string line);

@@ -18,6 +18,7 @@ async function glide() {
   Logger.init('off');
   const client = await GlideClusterClient.createClient({
     addresses: [address], readFrom: /** @type {any} */ (readFrom), clientAz: 'zone-0', requestTimeout: 60000,
+    clientInfoTag: readFrom, // The nodes tell the programs of one host apart by their library names.
     advancedConfiguration: {connectionTimeout: 60000}});
   return {
     get: (key) => client.get(key),

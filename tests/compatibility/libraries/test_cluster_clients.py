@@ -67,11 +67,6 @@ class ClusterClients(case.Case):
         self.fleet.wait_for("complete")
         self.fleet.wait_settled()
         self.check(outdated)
-        # The next clients stand for another host, so they must not get the refusal that a node keeps for this one.
-        for node in self.fleet.servers:
-            client = self.connect(node, "redis-cluster" if "redis-cluster" in node.ports else "")
-            client.send("SCAN", 0)
-            client.read_or_error()
         self.check({library: self.client(library) for library in LIBRARIES})
 
     def test_redis_cluster(self) -> None:

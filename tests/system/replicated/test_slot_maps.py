@@ -35,6 +35,14 @@ class SlotMaps(case.Case):
         client.call(*first_command or ["PING"])
         return client
 
+    def library(self, node: Server, host: int, name: str = "any") -> Client:
+        return self.open(node, host, "CLIENT", "SETINFO", "LIB-NAME", name)
+
+    def load_map(self, client: Client) -> None:
+        client.call("CLUSTER", "SLOTS")
+        client.call("CACHE.REPORT", "HOT")  # Its question follows the notice of the map to the other nodes.
+        client.close()
+
     def on_keys(self, command: str, *rest: object) -> dict[bytes, object]:
         """Returns the reply for each key."""
         replies: dict[bytes, object] = {}
@@ -72,13 +80,17 @@ class SlotMaps(case.Case):
         with self.subTest("a flush does not surprise with slots that the node has gained"):
             self.refused(OUTDATED, surprised, "FLUSHALL")
             self.assertNotIn(0, self.on_keys("EXISTS").values())
-        library = [self.open(node, 4, "CLIENT", "SETINFO", "LIB-NAME", "any") for node in survivors]
+        for host in 4, 13:
+            self.load_map(self.library(other, host))
+        library = [self.library(node, 4) for node in survivors]
+        without_map = {"a person": self.open(self.first, 5), "a plain client": self.library(self.first, 12),
+                       "one beside a cluster client": self.library(self.first, 4, "plain"),
+                       "a pool that has reloaded elsewhere": self.library(self.first, 13)}
         led_in_restart = self.own_keys(self.first)
-        person = self.open(self.first, 5)
         askers = {command: self.open(self.first, 6, "CLUSTER", "SHARDS") for command in ("FLUSHDB", "DBSIZE")}
-        pools = {"SCAN 0": 7, "KEYS *": 8, "FLUSHALL": 9}
-        for host in *pools.values(), 10:
-            self.open(self.first, host, "CLUSTER", "SLOTS").close()
+        for host in 7, 9, 10:
+            self.load_map(self.open(self.first, host))
+        self.load_map(self.open(other, 8))
 
         restarted.start()
         self.fleet.wait_for("complete")
@@ -88,9 +100,11 @@ class SlotMaps(case.Case):
         with self.subTest("a flush of one master leaves the others' keys"):
             self.assertEqual(self.flushed_by(self.open(self.first, 11)), own)
             self.assertEqual(self.flushed_by(old), own)
-        with self.subTest("a person is told, and then flushes only the node"):
-            self.refused(OUTDATED, person, "FLUSHALL")
-            self.assertEqual(self.flushed_by(person), own)
+        self.load_map(self.library(restarted, 13))
+        for name, client in without_map.items():
+            with self.subTest("a client that holds no outdated map is told, and flushes only the node", client=name):
+                self.refused(OUTDATED, client, "FLUSHALL")
+                self.assertEqual(self.flushed_by(client), own)
         with self.subTest("a library that has connected by an outdated map reaches all keys"):
             self.assertEqual(library[0].scan() | library[1].scan(), KEYS)
             self.assertEqual({key for each in library for key in each.call("KEYS", "*")}, KEYS)
@@ -102,15 +116,21 @@ class SlotMaps(case.Case):
                 self.assertEqual(client.scan() | self.open(other, 6).scan(), KEYS)
                 self.refused(OUTDATED, client, command)
                 self.assertEqual(client.call("DBSIZE"), len(own))
-        for line, host in pools.items():
-            with self.subTest("so is a new connection of a host that has got one", line=line):
-                self.refused(OUTDATED, self.open(self.first, host), *line.split())
-                self.assertEqual(self.open(self.first, host).scan(), own)
+        for host in 8, 9:
+            with self.subTest("so is a new connection of a host that has got one from any node", host=host):
+                self.refused(OUTDATED, self.open(self.first, host), "FLUSHALL")
+        for has_reloaded in False, True:
+            with self.subTest("its scans are whole, and never refused", has_reloaded=has_reloaded):
+                if has_reloaded:
+                    self.load_map(self.open(self.first, 7))
+                self.assertEqual({key for node in survivors for key in self.open(node, 7).scan()}, KEYS)
+                self.assertEqual({key for node in survivors for key in self.open(node, 7).call("KEYS", "*")}, KEYS)
+        self.assertEqual(self.open(self.first, 7, "CLUSTER", "SLOTS").scan(), own)
         with self.subTest("a refused flush deletes nothing"):
             self.assertEqual(self.first.call("FT._LIST"), [b"index"])
             self.assertNotIn(0, self.on_keys("EXISTS").values())
-        with self.subTest("a host that has loaded the map again may flush"):
-            self.open(self.first, 10, "CLUSTER", "SLOTS").close()
+        with self.subTest("a host that has loaded the map again, from any node, may flush"):
+            self.load_map(self.open(other, 10))
             self.assertEqual(self.flushed_by(self.open(self.first, 10)), own)
 
 
