@@ -40,15 +40,33 @@ bool ReplicaKeeper::LoseRecalled(const Registry& next) {
     const uint32_t partition = id < next.placements.size() ? id : kControlGroup;
     const GroupPlacement* before = registry_->PlacementOf(partition);
     const raft::NodeId wanted = next.PlacementOf(partition)->ReplicaOn(node_);
-    if (before == nullptr || std::ranges::count(before->past, wanted) == 0 ||
-        replicas_.contains(partition))
+    if (before == nullptr) continue;
+    if (const auto found = replicas_.find(partition); found != replicas_.end()) {
+      if (EpochOf(next.revision) != EpochOf(registry_->revision))
+        LoseIfOfOtherGroup(found->second, *before, *next.PlacementOf(partition));
       continue;
+    }
+    if (std::ranges::count(before->past, wanted) == 0) continue;
     replicas_[partition] = {.record = {.partition = partition, .generation = GenerationOf(wanted)},
                             .last = {}};
     MarkLost(replicas_[partition], "it was wiped before its move was taken back");
     unsaved_ = true;
   }
   return !unsaved_ || Save();
+}
+
+// A node that was given up may return, and admit a new node before it learns of its removal. The
+// real cluster then gives that new node the same replica id, in a group with another log.
+void ReplicaKeeper::LoseIfOfOtherGroup(Replica& replica, const GroupPlacement& before,
+                                       const GroupPlacement& next) {
+  const raft::NodeId id = ReplicaIdOf(node_, replica.record.generation);
+  if (replica.record.state != State::kLive || next.ReplicaOn(node_) != id) return;
+  if (next.recreated == raft::kNobody || next.recreated == before.recreated || next.recreated == id)
+    return;
+  if (replica.open && events_.close) events_.close(replica.record.partition);
+  MarkLost(replica, "it has joined a group that the cluster had given up");
+  replica.last = {};
+  unsaved_ = true;
 }
 
 void ReplicaKeeper::LoseAtStart(

@@ -87,7 +87,8 @@ class ReplicaKeeper {
   void Start();
 
   // Round::Move may take back a move that has finished meanwhile. The wiped replica must not vote
-  // again, so it is recorded as lost. `next` may be saved only once this has returned true.
+  // again, so it is recorded as lost. So is a replica of a group that `next` has replaced. `next`
+  // may be saved only once this has returned true.
   [[nodiscard]] bool LoseRecalled(const Registry& next);
   // The newest committed registry that the node has on its disk.
   void SetRegistry(const Registry& registry);
@@ -139,6 +140,8 @@ class ReplicaKeeper {
   void Reconcile(uint32_t partition, const GroupPlacement& placement);
   bool IsDiscarded(const Record& record) const;
   bool IsOutgoing(uint32_t partition) const;
+  void LoseIfOfOtherGroup(Replica& replica, const GroupPlacement& before,
+                          const GroupPlacement& next);
   void MarkLost(Replica& replica, const std::string& reason);
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);
