@@ -1,72 +1,105 @@
 #include "server/partition/replica/own_copies.h"
 
+#include <optional>
 #include <utility>
 
 #include "storage/keyspace/value_parser.h"
-#include "storage/tier/checkpoint/value_record.h"
+#include "storage/tier/checkpoint/spill.h"
 #include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
+namespace {
 
-OwnCopies::OwnCopies(std::string_view chunk, SnapshotRowJoiner& rows, storage::Keyspace& keyspace,
-                     base::BudgetRef memory)
-    : memory_(memory), encoded_memory_(memory, base::MemoryUse::kReplica) {
-  (void)rows.Add(chunk, [&](const storage::CheckpointRow& row) {
-    if (row.is_whole() && storage::IsReference(row.value)) Add(row, keyspace);
+bool AreRecordsEqual(const storage::Location& own, const storage::Location& lost) {
+  return lost.size() != 0 && own.size() == lost.size() && own.checksum == lost.checksum;
+}
+
+}  // namespace
+
+void OwnCopies::Find(std::string_view chunk, SnapshotRowJoiner& rows, storage::Keyspace& keyspace,
+                     storage::TieredStore& store, storage::PartitionId partition) {
+  std::map<storage::KeyName, std::string> lost_rows;
+  storage::SpilledKeys unwritten;
+  status_ = rows.Add(chunk, [&](const storage::CheckpointRow& row) {
+    if (!row.is_whole() || !storage::IsReference(row.value) || row.database < 0 ||
+        row.database >= storage::kDatabases)
+      return storage::Status();
+    const storage::ItemHead* item = keyspace.database(row.database).Find(keyspace.Hash(row.key));
+    if (item == nullptr) return storage::Status();
+    lost_rows.emplace(storage::KeyName(row.database, row.key), row.value);
+    if (!item->is_placed() && storage::IsMovable(*item)) unwritten.emplace(row.database, row.key);
     return storage::Status();
   });
+  if (!unwritten.empty() && keyspace.has_undo_log())
+    status_ = tl::unexpected(storage::Error{storage::Code::kIo, "a change may still be undone"});
+  if (status_ && !unwritten.empty())
+    status_ = storage::SpillValues(keyspace, unwritten, store, partition);
+  for (const auto& [key, row] : lost_rows) Add(key, row, keyspace);
 }
 
-void OwnCopies::Add(const storage::CheckpointRow& row, storage::Keyspace& keyspace) {
-  if (row.database < 0 || row.database >= storage::kDatabases) return;
-  const storage::ItemHead* item = keyspace.database(row.database).Find(keyspace.Hash(row.key));
-  if (item == nullptr || (item->is_cold() && item->location().is_lost())) return;
-  Copy copy;
-  if (!item->is_cold() && encoded_memory_.Grow(item->plain_value_bytes())) {
-    storage::EncodeValue(item->resident(), copy.encoded);
-  } else if (item->is_placed()) {
-    copy.location = item->location();
+void OwnCopies::Add(const storage::KeyName& key, std::string_view lost_row,
+                    storage::Keyspace& keyspace) {
+  const std::optional<storage::ValueReference> lost = storage::ValueReference::Decode(lost_row);
+  if (!lost) return;
+  const storage::ItemHead& item = *keyspace.database(key.first).Find(keyspace.Hash(key.second));
+  Copy copy{.head = std::string(lost->head), .location = item.location()};
+  if (copy.location.is_lost()) return;
+  if (item.is_placed()) {
     copy.file = keyspace.tier().files().at(copy.location.file);
-  } else {
-    return;
+  } else if (item.plain_value_bytes() <= storage::kResidentValueBytes) {
+    // An equal value may take more memory on the leader.
+    std::string encoded;
+    storage::EncodeValue(item.resident(), encoded);
+    std::string_view payload = encoded;
+    const std::optional<storage::ValuePrefix> prefix = storage::TakeValuePrefix(payload);
+    if (!prefix) return;
+    copy.small_payload = payload;
+    copy.location =
+        storage::PackValue(static_cast<char>(prefix->type), copy.small_payload, encoded);
   }
-  copies_.emplace(storage::KeyName(row.database, row.key), std::move(copy));
-}
-
-// The deadline and the note are the leader's, since a record has neither.
-std::optional<std::string> OwnCopies::ValueFor(const storage::CheckpointRow& row,
-                                               const Copy& copy) const {
-  const std::optional<storage::ValueReference> lost = storage::ValueReference::Decode(row.value);
-  if (!lost || lost->lost_record.size() == 0) return std::nullopt;
-  const size_t bytes = copy.file ? copy.location.value_bytes() : copy.encoded.size();
-  if (!base::MayAllocate(memory_, base::MemoryUse::kReplica, 2 * bytes)) return std::nullopt;
-  std::string read;
-  const auto append = [&read](std::string_view piece) {
-    read += piece;
-    return storage::Status();
-  };
-  if (copy.file && !copy.file->ReadValue(copy.location, append)) return std::nullopt;
-  std::string_view payload = copy.file ? read : copy.encoded;
-  const std::optional<storage::ValuePrefix> prefix = storage::TakeValuePrefix(payload);
-  if (!prefix || !storage::HasRecordLike(lost->lost_record, prefix->type, payload))
-    return std::nullopt;
-  return std::string(lost->head).append(payload);
+  if (AreRecordsEqual(copy.location, lost->lost_record)) copies_.emplace(key, std::move(copy));
 }
 
 storage::Status OwnCopies::Put(const storage::CheckpointRow& row,
                                storage::CheckpointWriter& writer) const {
-  if (copies_.empty()) return writer.Put(row);
-  const auto copy = copies_.find({row.database, std::string(row.key)});
-  const auto value = copy == copies_.end() ? std::nullopt : ValueFor(row, copy->second);
-  if (!value) return writer.Put(row);
+  if (!status_) return status_;
+  if (copies_.empty() || !row.is_whole()) return writer.Put(row);
+  const auto found = copies_.find({row.database, std::string(row.key)});
+  if (found == copies_.end()) return writer.Put(row);
+  const Copy& copy = found->second;
+  if (copy.file) return PutFromFile(row, copy, writer);
+  const std::string value = copy.head + copy.small_payload;
+  storage::CheckpointRow whole = row;
+  whole.value = value;
+  whole.size = value.size();
+  return writer.Put(whole);
+}
+
+// The record is read twice, because a row that has begun cannot be taken back.
+storage::Status OwnCopies::PutFromFile(const storage::CheckpointRow& row, const Copy& copy,
+                                       storage::CheckpointWriter& writer) {
   storage::CheckpointRow piece = row;
-  piece.size = value->size();
-  for (; piece.offset < piece.size; piece.offset += piece.value.size()) {
-    piece.value = std::string_view(*value).substr(piece.offset, storage::kCheckpointPieceBytes);
-    piece.continues = piece.offset + piece.value.size() < piece.size;
-    if (storage::Status status = writer.Put(piece); !status) return status;
+  piece.size = copy.head.size() - 1;  // The head and the record both have the type.
+  storage::Status checked = copy.file->ReadValue(copy.location, [&](std::string_view part) {
+    piece.size += part.size();
+    return storage::Status();
+  });
+  if (!checked) {
+    const bool is_damaged = checked.error().code == storage::Code::kCorrupt;
+    const bool lasts = copy.location.is_cold && (is_damaged || copy.location.is_unreadable);
+    return lasts && storage::IsDiskFault(checked.error()) ? writer.Put(row) : checked;
   }
-  return {};
+  return copy.file->ReadValue(copy.location, [&](std::string_view part) {
+    std::string first;
+    if (piece.offset == 0) part = first.append(copy.head).append(part.substr(1));
+    for (; !part.empty(); part.remove_prefix(piece.value.size())) {
+      piece.value = part.substr(0, storage::kCheckpointPieceBytes);
+      piece.continues = piece.offset + piece.value.size() < piece.size;
+      if (storage::Status status = writer.Put(piece); !status) return status;
+      piece.offset += piece.value.size();
+    }
+    return storage::Status();
+  });
 }
 
 }  // namespace server

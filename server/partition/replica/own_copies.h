@@ -6,39 +6,42 @@
 
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 
-#include "base/memory_budget.h"
 #include "server/partition/replica/snapshot_rows.h"
 #include "storage/keyspace/keyspace.h"
+#include "storage/tier/checkpoint/tiered_store.h"
 #include "storage/tier/keyspace/value_tier.h"
 
 namespace server {
 
-// The copies for one chunk of a snapshot.
+// The copies for one chunk of a snapshot. They pass through files, so that a shortage of memory
+// costs none.
 class OwnCopies {
  public:
-  // On the keyspace's thread. `rows` must have seen all earlier chunks.
-  OwnCopies(std::string_view chunk, SnapshotRowJoiner& rows, storage::Keyspace& keyspace,
-            base::BudgetRef memory);
+  // On the keyspace's thread. `rows` must have seen all earlier chunks. It blocks to write the
+  // values that are in no file yet.
+  void Find(std::string_view chunk, SnapshotRowJoiner& rows, storage::Keyspace& keyspace,
+            storage::TieredStore& store, storage::PartitionId partition);
 
-  // Writes the row of the chunk, or a copy in its place. It waits for the disk, on any thread.
+  // Writes the row of the chunk, or a copy in its place. It waits for the disk, on any thread. It
+  // fails while a copy cannot be read, until ValueRepair has mended that copy or given it up.
   storage::Status Put(const storage::CheckpointRow& row, storage::CheckpointWriter& writer) const;
 
  private:
   struct Copy {
-    std::shared_ptr<storage::ValueFile> file = nullptr;  // Null: it is in `encoded`.
+    std::string head;                                    // The leader's, since a record has none.
+    std::shared_ptr<storage::ValueFile> file = nullptr;  // Null: the value is too small for one.
     storage::Location location = {};
-    std::string encoded = {};
+    std::string small_payload = {};
   };
 
-  void Add(const storage::CheckpointRow& row, storage::Keyspace& keyspace);
-  std::optional<std::string> ValueFor(const storage::CheckpointRow& row, const Copy& copy) const;
+  void Add(const storage::KeyName& key, std::string_view lost_row, storage::Keyspace& keyspace);
+  static storage::Status PutFromFile(const storage::CheckpointRow& row, const Copy& copy,
+                                     storage::CheckpointWriter& writer);
 
-  base::BudgetRef memory_;
-  base::Reservation encoded_memory_;
+  storage::Status status_;
   std::map<storage::KeyName, Copy> copies_;
 };
 

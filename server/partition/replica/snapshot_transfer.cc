@@ -122,6 +122,7 @@ void SnapshotSender::End(bool ok) {
 struct SnapshotReceiver::Writing {
   SnapshotReceiver* receiver = nullptr;  // Null once it is gone. The owner's thread only.
   bool failed = false;                   // The owner's thread only.
+  storage::TieredStore* tier = nullptr;  // Null: OwnCopies is skipped. The owner's thread only.
   // The executor owns these.
   std::unique_ptr<storage::CheckpointWriter> writer;
   SnapshotRowJoiner rows;
@@ -171,6 +172,7 @@ SnapshotReceiver::SnapshotReceiver(PartitionState& state, storage::CheckpointSto
       ingested_(std::move(ingested)),
       writing_(std::make_shared<Writing>()) {
   writing_->receiver = this;
+  if (places_values || state.keyspace().tally().record_bytes != 0) writing_->tier = store.tiered();
   executor_.Run([writing = writing_, &store, partition = state.id(),
                  places_values] { writing->Open(store, partition, places_values); },
                 [] {});
@@ -210,9 +212,9 @@ void SnapshotReceiver::OnChunk(const raft::SnapshotChunk& chunk) {
   if (chunk.sequence > next_sequence_) writing_->failed = true;  // One was lost: start over.
   if (writing_->failed) return reply_(written_, false);
   ++next_sequence_;
-  const auto copies =
-      std::make_shared<OwnCopies>(chunk.bytes ? *chunk.bytes : std::string_view(), seen_rows_,
-                                  state_.keyspace(), state_.options().memory);
+  const auto copies = std::make_shared<OwnCopies>();
+  if (chunk.bytes && writing_->tier != nullptr)
+    copies->Find(*chunk.bytes, seen_rows_, state_.keyspace(), *writing_->tier, state_.id());
   executor_.Run(
       [writing = writing_, chunk, copies, info = info_] {
         if (chunk.bytes) writing->Write(*chunk.bytes, *copies);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "storage/keyspace/value_parser.h"
-#include "storage/tier/checkpoint/value_record.h"
 #include "storage/types/varint.h"
 
 namespace storage {
@@ -137,7 +136,7 @@ Status PlacingWriter::PutStart(CheckpointRow row) {
   elements.Add(payload);
   reference.length =
       static_cast<uint32_t>(prefix->type == Type::kString ? payload.size() : elements.count());
-  reference.location = PackRecord(prefix->type, payload, unwritten_);
+  reference.location = PackValue(static_cast<char>(prefix->type), payload, unwritten_);
   return PutPlaced(row, reference, /*from=*/{});
 }
 

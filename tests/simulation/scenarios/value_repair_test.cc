@@ -125,58 +125,138 @@ TEST_CASE(
   fleet.cluster.Settle();  // It compares the replicas.
 }
 
+// Isolates the follower until it needs a snapshot. Then `write` runs, and the others lose their
+// values.
+void OvertakeAndLoseValues(Fleet& fleet, Seat follower, const std::function<void()>& write) {
+  const Seat leader = fleet.Leader(0);
+  Client client(fleet.cluster, leader);
+  fleet.cluster.network.Isolate(follower);
+  // The others keep no log that exceeds twice their cold values.
+  for (int i = 0; i < 25; ++i) client.Insist({"SET", "filler", std::string(200'000, '.')});
+  client.Insist({"DEL", "filler"});
+  fleet.Run(2 * kSecond);
+  write();
+  for (const Seat seat : {leader, follower % 3 + 1}) fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
+  fleet.Run(2 * kSecond);
+  for (const Seat seat : {leader, follower % 3 + 1}) BreakValueFiles(fleet, seat);
+  fleet.node(follower).disk_damaged = true;  // It may lose a value through the others.
+}
+
+void CatchUpBySnapshot(Fleet& fleet, Seat follower) {
+  const Seat leader = fleet.Leader(0);
+  fleet.cluster.network.Heal();
+  REQUIRE(fleet.Until([&] { return fleet.Logged(follower, "receives a snapshot"); }));
+  REQUIRE(fleet.Until([&] {
+    return fleet.node(follower).replica(0)->host->state().executed() ==
+           fleet.node(leader).replica(0)->host->state().executed();
+  }));
+}
+
+Plan PlanWithShortLog() {
+  Plan plan = TieredPlan("noeviction");
+  plan.limits = {.kept_log_bytes = 0, .held_log_bytes = 0, .window_bytes = 1 << 10};
+  return plan;
+}
+
+std::string HugeValue() {
+  std::string huge;
+  while (huge.size() < (5 << 18)) huge += std::to_string(huge.size());
+  return huge;
+}
+
 TEST_CASE("value repair: a snapshot keeps a follower's last intact copies, but no outdated one") {
   for (const bool is_cold : {true, false}) {
     CAPTURE(is_cold);
-    Plan plan = TieredPlan("noeviction");
-    plan.limits = {.kept_log_bytes = 0, .held_log_bytes = 0, .window_bytes = 1 << 10};
-    Fleet fleet(plan);
+    Fleet fleet(PlanWithShortLog());
     fleet.Form();
     const Seat leader = fleet.Leader(0);
     const Seat follower = leader % 3 + 1;
     Client client(fleet.cluster, leader);
     Words set = {"SADD", "set"};
     Words hash = {"HSET", "hash"};
-    for (int i = 0; i < 200; ++i) {  // Each replica has its own order for these.
+    for (int i = 0; i < 100; ++i) {
       set.push_back("member " + std::to_string(i));
-      hash.insert(hash.end(), {set.back(), kValue});
+      hash.insert(hash.end(), {set.back(), "value"});
     }
-    std::string huge;
-    while (huge.size() < (5 << 18)) huge += std::to_string(huge.size());
+    const std::string huge = HugeValue();
     for (const Words& write :
          {set, hash, Words{"RPUSH", "list", kValue}, Words{"SET", "huge", huge},
-          Words{"SET", "string", kValue}, Words{"SET", "changed", kValue}})
+          Words{"SET", "string", kValue}, Words{"SET", "changed", kValue},
+          Words{"SET", "small", "value"}, Words{"HSET", "expiring", "field", kValue},
+          Words{"HEXPIRE", "expiring", "9999", "FIELDS", "1", "field"}})
       REQUIRE(!IsError(client.Insist(write)));
     if (is_cold) fleet.Ask(follower, {"DEBUG", "TIERING", "FORCE"});
     fleet.Run(kSecond);
 
-    fleet.cluster.network.Isolate(follower);
-    // The others keep no log that exceeds twice their cold values.
-    for (int i = 0; i < 25; ++i) client.Insist({"SET", "filler", std::string(200'000, '.')});
-    client.Insist({"DEL", "filler"});
-    fleet.Run(2 * kSecond);
-    client.Insist({"SETRANGE", "changed", "0", "new"});
-    client.Insist({"PEXPIREAT", "string", "99999999999999"});
-    for (const Seat seat : {leader, follower % 3 + 1})
-      fleet.Ask(seat, {"DEBUG", "TIERING", "FORCE"});
-    fleet.Run(2 * kSecond);
-    for (const Seat seat : {leader, follower % 3 + 1}) BreakValueFiles(fleet, seat);
-    fleet.node(follower).disk_damaged = true;  // It loses one value through the others.
-    fleet.cluster.network.Heal();
-    REQUIRE(fleet.Until([&] { return fleet.Logged(follower, "receives a snapshot"); }));
-    REQUIRE(fleet.Until([&] {
-      return fleet.node(follower).replica(0)->host->state().executed() ==
-             fleet.node(leader).replica(0)->host->state().executed();
-    }));
+    OvertakeAndLoseValues(fleet, follower, [&] {
+      client.Insist({"SETRANGE", "changed", "0", "new"});
+      client.Insist({"PEXPIREAT", "string", "99999999999999"});
+    });
+    CatchUpBySnapshot(fleet, follower);
     fleet.Until([&] { return HasUnreadable(fleet, leader, 1); }, 100 * kSecond);
 
     CHECK((client.Insist({"GET", "string"}).text == kValue));
     CHECK(client.Insist({"PEXPIRETIME", "string"}).text == "99999999999999");
     CHECK((client.Insist({"GET", "huge"}).text == huge));
+    CHECK(client.Insist({"GET", "small"}).text == "value");
     CHECK((client.Insist({"LINDEX", "list", "0"}).text == kValue));
-    CHECK((client.Insist({"HGET", "hash", "member 7"}).text == kValue));
+    CHECK(client.Insist({"HGET", "hash", "member 7"}).text == "value");
+    CHECK((client.Insist({"HGET", "expiring", "field"}).text == kValue));
     CHECK(client.Insist({"SISMEMBER", "set", "member 7"}).text == "1");
     CHECK(client.Insist({"GET", "changed"}).text.substr(0, 24) == "ERR The value is damaged");
+  }
+}
+
+TEST_CASE("value repair: a snapshot waits for a follower's read error to pass, but not for ever") {
+  for (const bool passes : {true, false}) {
+    CAPTURE(passes);
+    Fleet fleet(PlanWithShortLog());
+    fleet.Form();
+    const Seat leader = fleet.Leader(0);
+    const Seat follower = leader % 3 + 1;
+    Client(fleet.cluster).Insist({"SET", "key", kValue});
+    fleet.Run(kSecond);
+    fleet.Ask(follower, {"DEBUG", "TIERING", "FORCE"});
+    fleet.Run(kSecond);
+    OvertakeAndLoseValues(fleet, follower, [] {});
+    // The snapshot then comes at once, and the follower's error is new.
+    REQUIRE(IsError(Client(fleet.cluster, leader).Insist({"GET", "key"})));
+    fleet.Run(20 * kSecond);
+    BreakValueFiles(fleet, follower);
+    fleet.cluster.network.Heal();
+    REQUIRE(fleet.Until([&] { return fleet.Logged(follower, "receives a snapshot"); }));
+    fleet.Run(2 * kSecond);
+    if (passes) MendValueFiles(fleet, follower);
+    CatchUpBySnapshot(fleet, follower);
+    fleet.Until([&] { return HasUnreadable(fleet, leader, 0); }, 20 * kSecond);
+    CHECK((Client(fleet.cluster, leader).Insist({"GET", "key"}).text == kValue) == passes);
+  }
+}
+
+TEST_CASE("value repair: a follower keeps its last intact copy although it is short of memory") {
+  for (const bool is_cold : {true, false}) {
+    CAPTURE(is_cold);
+    Plan plan = PlanWithShortLog();
+    plan.hardware.container_bytes = 256 << 20;
+    Fleet fleet(plan);
+    fleet.Form();
+    const Seat leader = fleet.Leader(0);
+    const Seat follower = leader % 3 + 1;
+    const std::string huge = HugeValue();
+    Client(fleet.cluster).Insist({"SET", "huge", huge});
+    if (is_cold) fleet.Ask(follower, {"DEBUG", "TIERING", "FORCE"});
+    fleet.Run(kSecond);
+    OvertakeAndLoseValues(fleet, follower, [] {});
+    fleet.cluster.network.Heal();
+    fleet.Run(4 * kSecond);  // It applies the entries that were on their way, which takes memory.
+    REQUIRE_FALSE(fleet.Logged(follower, "receives a snapshot"));
+    fleet.node(follower).faults.fragmented_bytes = plan.hardware.container_bytes;
+    REQUIRE(fleet.Until([&] { return fleet.Logged(follower, "receives a snapshot"); }));
+    fleet.Run(2 * kSecond);
+    fleet.node(follower).faults.fragmented_bytes = 0;
+    CatchUpBySnapshot(fleet, follower);
+    fleet.Until([&] { return HasUnreadable(fleet, leader, 0); }, 20 * kSecond);
+    CHECK((Client(fleet.cluster, leader).Insist({"GET", "huge"}).text == huge));
   }
 }
 
