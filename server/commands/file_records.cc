@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::string_view kNodeRecords = "files/node/";
 constexpr std::string_view kEntryHistories = "files/entry/";
+constexpr std::string_view kAddedByCommand = "command";
+constexpr std::string_view kAddedByFile = "file";
 constexpr size_t kDigestDigits = 16;
 constexpr size_t kVersionsMax = 1000;     // For each entry.
 constexpr size_t kFormerRecordsMax = 16;  // They wait for a node that takes the same address.
@@ -68,8 +70,10 @@ std::string EncodeHistory(FileHistory history) {
 FileRecord ParseRecord(std::string_view text) {
   FileRecord record;
   const std::vector<std::string_view> words = base::Split(text, ' ');
-  for (size_t i = 0; i + 2 < words.size(); i += 3)
-    record.emplace(words[i], FileVersion{std::string(words[i + 1]), RevisionIn(words[i + 2])});
+  for (size_t i = 0; i + 3 < words.size(); i += 4) {
+    record.emplace(words[i], FileVersion{std::string(words[i + 1]), RevisionIn(words[i + 2]),
+                                         words[i + 3] == kAddedByCommand});
+  }
   return record;
 }
 
@@ -78,6 +82,7 @@ std::string EncodeRecord(const FileRecord& record) {
   for (const auto& [entry, version] : record) {
     text.append(entry).append(" ").append(version.digest).append(" ");
     text.append(std::to_string(version.revision)).append(" ");
+    text.append(version.added_by_command ? kAddedByCommand : kAddedByFile).append(" ");
   }
   return text;
 }
@@ -106,15 +111,20 @@ void ImportOldRecords(const DefinitionSet& definitions, FileRecords& records) {
     FileRecord& record = records.nodes[node];
     for (const std::string_view line : base::Split(bytes, '\n')) {
       const std::vector<std::string_view> words = base::Split(line, ' ');
-      if (words.size() > 1)
-        record[Prefixed(kUserDefinitions, words[0])] = {std::string(words[1]), 0};
+      if (words.size() < 2) continue;
+      const std::string entry = Prefixed(kUserDefinitions, words[0]);
+      record[entry] = {std::string(words[1]), 0};
+      records.old_users[entry].emplace(words[1]);
     }
   });
   ForEachRecord(definitions, kOldPasswordRecords, [&](const auto& node, const auto& hash) {
     records.nodes[node][std::string(kPasswordEntry)] = {DigestOfEntry(hash), 0};
   });
-  for (const auto& [node, record] : records.nodes) {
-    for (const auto& [entry, version] : record) records.entries[entry].emplace(version.digest, 0);
+  for (auto& [node, record] : records.nodes) {
+    for (auto& [entry, version] : record) {
+      records.entries[entry].emplace(version.digest, 0);
+      version.added_by_command = true;  // It may have been: 0.4.0 does not record that.
+    }
   }
 }
 
@@ -154,8 +164,10 @@ FileRecords::FileRecords(const DefinitionSet& definitions) {
     entries[entry] = ParseHistory(bytes);
   });
   ImportOldRecords(definitions, *this);
-  ForEachRecord(definitions, kNodeRecords,
-                [this](const auto& node, const auto& bytes) { nodes[node] = ParseRecord(bytes); });
+  ForEachRecord(definitions, kNodeRecords, [this](const auto& node, const auto& bytes) {
+    nodes[node] = ParseRecord(bytes);
+    upgraded.insert(node);
+  });
 }
 
 bool FileRecords::HasEntry(std::string_view node, std::string_view entry) const {

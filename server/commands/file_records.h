@@ -1,13 +1,14 @@
 // What the cluster remembers of its nodes' configurations, so that it can tell an edit from an old
 // file. server/node/file_statements.h has the rule.
 //
-// An entry is one thing that a configuration says: "acl/<user>", "requirepass" or "setting/<name>".
+// An entry is one thing that a configuration says: "acl/<user>", "aclfile", "requirepass" or
+// "setting/<name>".
 // A version is the digest of an entry's text, with the revision at which a file last stated it.
 //
-//   files/node/<node id>   entry | digest | revision, for each entry in that node's configuration
+//   files/node/<node id>   entry | digest | revision | "file" or "command", for each of its entries
 //   files/entry/<entry>    digest | revision, for each version that any node has had
 //
-// The words are separated by spaces.
+// The words are separated by spaces. A history is never deleted, or an old file would look new.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@ namespace server::commands {
 
 inline constexpr std::string_view kFileDefinitions = "files/";
 inline constexpr std::string_view kPasswordEntry = "requirepass";  // Its text is the hash.
+inline constexpr std::string_view kAclFileEntry = "aclfile";       // It has no text.
 inline constexpr std::string_view kAbsentDigest = "-";             // A file lacks the entry.
 
 std::string DigestOfEntry(std::string_view text);
@@ -30,6 +32,7 @@ std::string DigestOfEntry(std::string_view text);
 struct FileVersion {
   std::string digest = std::string(kAbsentDigest);
   uint64_t revision = 0;
+  bool added_by_command = false;  // As by ACL SAVE. The operator's own file may lack the entry.
 };
 using FileRecord = std::map<std::string, FileVersion, std::less<>>;  // By entry.
 using FileHistory = std::map<std::string, uint64_t, std::less<>>;    // Revisions, by digest.
@@ -42,6 +45,9 @@ struct FileRecords {
 
   std::map<std::string, FileRecord, std::less<>> nodes;
   std::map<std::string, FileHistory, std::less<>> entries;
+  // The digests of users in the records of 0.4.0, by entry. They go with the last such node.
+  std::map<std::string, std::set<std::string>, std::less<>> old_users;
+  std::set<std::string> upgraded;  // The nodes whose record is not one of 0.4.0.
 };
 
 // The changes that store the histories and the record of `node`, and drop outdated records.

@@ -1,6 +1,6 @@
 #include "server/node/configured_users.h"
 
-#include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/text.h"
@@ -11,14 +11,24 @@
 namespace server {
 namespace {
 
-bool NamesDefaultUser(const UserFile& file) {
-  const auto is_default = [](const auto& line) { return line[0] == acl::kDefaultUser; };
-  const auto has_default = [](std::string_view line) {
-    const std::vector<std::string_view> words = base::Split(base::Trim(line), ' ');
-    return words.size() > 1 && words[1] == acl::kDefaultUser;
-  };
-  return std::ranges::any_of(file.lines, is_default) ||
-         std::ranges::any_of(base::Split(file.text, '\n'), has_default);
+// `words` are a user's name and rules. A rule may be in error under the other `all_channels`, as a
+// channel is after all channels, and then changes nothing.
+std::string TextOfLine(std::span<const std::string_view> words, const acl::CataloguePtr& commands,
+                       bool all_channels) {
+  acl::User user(std::string(words[0]), commands, all_channels);
+  for (const std::string& rule : acl::JoinSelectors(words.subspan(1)).rules) (void)user.Apply(rule);
+  return user.Text();
+}
+
+// The digest covers what the line means under both values of acl-pubsub-default. Release 0.4.0 has
+// recorded only one of them.
+FileEntry EntryOfLine(std::span<const std::string_view> words, const acl::CataloguePtr& commands,
+                      bool all_channels) {
+  const std::string narrow = TextOfLine(words, commands, /*all_channels=*/false);
+  const std::string wide = TextOfLine(words, commands, /*all_channels=*/true);
+  return {.text = all_channels ? wide : narrow,
+          .digest = commands::DigestOfEntry(narrow == wide ? narrow : narrow + "\n" + wide),
+          .old_digests = {commands::DigestOfEntry(narrow), commands::DigestOfEntry(wide)}};
 }
 
 }  // namespace
@@ -36,20 +46,35 @@ tl::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::Catalog
     std::string errors = acl::ReadUsers(file.text, file.path, users);
     if (!errors.empty()) return tl::unexpected(std::move(errors));
   }
-  if (file.in_cluster && users.default_user()->no_password())
-    users.SetDefaultPassword(file.requirepass);
   return users;
 }
 
-FileEntries EntriesIn(const UserFile& file, const acl::Users& users) {
+FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands) {
   FileEntries entries;
-  for (const auto& [name, user] : users.all())
-    entries.emplace(std::string(kUserDefinitions) + name, user->Text());
-  if (NamesDefaultUser(file)) return entries;
-  entries.erase(std::string(kDefaultUserEntry));
-  if (!file.requirepass.empty())
-    entries.emplace(commands::kPasswordEntry, acl::Sha256(file.requirepass));
+  const auto add_user = [&](std::span<const std::string_view> words) {
+    entries[std::string(kUserDefinitions).append(words[0])] =
+        EntryOfLine(words, commands, file.all_channels);
+  };
+  for (const std::vector<std::string>& line : file.lines)
+    add_user(std::vector<std::string_view>(line.begin(), line.end()));
+  for (const std::string_view line : base::Split(file.text, '\n')) {
+    std::vector<std::string_view> words = base::Split(base::Trim(line), ' ');
+    for (std::string_view& word : words) word = base::Trim(word);
+    if (words.size() > 1) add_user(std::span(words).subspan(1));
+  }
+  const auto add = [&](std::string_view name, const std::string& text) {
+    entries.emplace(name, FileEntry{text, commands::DigestOfEntry(text)});
+  };
+  if (!file.path.empty()) add(commands::kAclFileEntry, "");
+  if (!file.requirepass.empty()) add(commands::kPasswordEntry, acl::Sha256(file.requirepass));
   return entries;
+}
+
+acl::User KeepClosed(acl::User line, const acl::User& stored) {
+  if (!line.no_password() || (stored.enabled() && stored.no_password())) return line;
+  (void)line.Apply("resetpass");
+  for (const std::string& hash : stored.PasswordHashes()) (void)line.Apply("#" + hash);
+  return line;
 }
 
 acl::User StoredUser(const std::string& name, std::string_view rules, const acl::Users& among) {

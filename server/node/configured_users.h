@@ -19,13 +19,15 @@ struct UserFile {
   std::string text;                             // What that file holds.
   std::string requirepass;
   bool all_channels = false;  // acl-pubsub-default
-  // A cluster applies `requirepass` whenever the file leaves the default user without a password.
-  bool in_cluster = false;
 };
 
 tl::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands);
-// `users` are those in `file`. A line for the default user hides `requirepass`.
-FileEntries EntriesIn(const UserFile& file, const acl::Users& users);
+// An entry's digest depends only on its own line.
+FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands);
+
+// The default user that a file's `line` makes of the `stored` one. No file opens a cluster, because
+// `nopass` often stands beside a `requirepass`: such a line keeps the stored passwords.
+acl::User KeepClosed(acl::User line, const acl::User& stored);
 
 // Another version may have written the rules. Unknown rules are logged and skipped, so a command
 // that this version lacks is neither allowed nor denied.

@@ -4,7 +4,8 @@
 // Nodes cannot tell when a file was edited, so they compare it with the cluster's records
 // (server/commands/file_records.h). An entry is a statement if it differs from the version that
 // this node had, unless another node has stated it since then. A node without a record had no
-// version, so it states only what no node has ever had.
+// version, so it states only what no node has ever had. The same holds for the text of a user or
+// the password on every node, because a file that was changed back may just be an old one.
 #pragma once
 
 #include <functional>
@@ -18,7 +19,13 @@
 
 namespace server {
 
-using FileEntries = std::map<std::string, std::string, std::less<>>;  // Texts, by entry.
+struct FileEntry {
+  std::string text;  // What it states.
+  std::string digest;
+  std::set<std::string> old_digests = {};  // Release 0.4.0 has recorded it as one of these.
+  bool operator==(const FileEntry&) const = default;
+};
+using FileEntries = std::map<std::string, FileEntry, std::less<>>;
 
 struct FileOwner {
   std::string node;
@@ -38,6 +45,6 @@ std::vector<DefinitionChange> StateEntries(const DefinitionSet& present, const F
 std::vector<DefinitionChange> RecordEntries(const DefinitionSet& present, const FileOwner& owner,
                                             const FileEntries& entries);
 
-bool AreRecorded(const DefinitionSet& present, const std::string& node, const FileEntries& entries);
+bool AreRecorded(const DefinitionSet& present, const FileOwner& owner, const FileEntries& entries);
 
 }  // namespace server

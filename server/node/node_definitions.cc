@@ -84,7 +84,8 @@ FileEntries NodeDefinitions::ConfiguredEntries() const {
   FileEntries entries = users_.Entries(configured);
   for (const auto& [name, value] : configured) {
     if (IsSharedSetting(name))
-      entries.emplace(std::string(commands::kSettingDefinitions) + name, value);
+      entries.emplace(std::string(commands::kSettingDefinitions) + name,
+                      FileEntry{value, commands::DigestOfEntry(value)});
   }
   return entries;
 }

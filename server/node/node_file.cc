@@ -65,7 +65,7 @@ std::vector<DefinitionChange> NodeFile::ApplyTo(DefinitionSet& definitions) cons
   };
   // Once a written file is recorded, the file of the start would look like an edit of it.
   const bool is_written = started_with_ != entries_;
-  if (started_with_ && !(is_written && AreRecorded(definitions, owner_.node, entries_)))
+  if (started_with_ && !(is_written && AreRecorded(definitions, owner_, entries_)))
     apply(StateEntries(definitions, owner_, *started_with_, plain_));
   if (is_written) apply(RecordEntries(definitions, owner_, entries_));
   return all;

@@ -8,6 +8,7 @@
 
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
+#include "server/platform/acl/sha256.h"
 #include "server/platform/config/text_file.h"
 #include "server/platform/logging/logging.h"
 #include "storage/disk/file.h"
@@ -52,8 +53,7 @@ std::string NodeUsers::Start(const Settings& settings) {
            .path = settings.aclfile,
            .text = {},
            .requirepass = settings.requirepass,
-           .all_channels = AllowsAllChannels(settings),
-           .in_cluster = events_.change_definitions != nullptr};
+           .all_channels = AllowsAllChannels(settings)};
   denials_max_ = static_cast<size_t>(settings.acllog_max_len);
   if (!file_.path.empty()) {
     if (!file_.lines.empty())
@@ -67,11 +67,13 @@ std::string NodeUsers::Start(const Settings& settings) {
       logging::Info("user '{}' is disabled: there is no 'on' in its rules", name);
   }
   const acl::User& usual = *users->default_user();
-  if (!file_.requirepass.empty() && usual.enabled() &&
+  if (!in_cluster() && !file_.requirepass.empty() && usual.enabled() &&
       (usual.no_password() || !usual.Accepts(file_.requirepass)))
     logging::Warn("'requirepass' has no effect: the ACL defines the user default without it");
+  // A node must not be open before it has read its copy of the definitions.
+  if (in_cluster() && usual.no_password()) users->SetDefaultPassword(file_.requirepass);
   own_ = all_ = std::make_shared<const acl::Users>(std::move(*users));
-  if (file_.in_cluster) own_ = std::make_shared<const acl::Users>(Plain());
+  if (in_cluster()) own_ = std::make_shared<const acl::Users>(Plain());
   return {};
 }
 
@@ -85,27 +87,34 @@ FileEntries NodeUsers::Entries(const SettingValues& configured) const {
   file.requirepass = password != configured.end() ? password->second : "";
   if (const auto channels = configured.find("acl-pubsub-default"); channels != configured.end())
     file.all_channels = channels->second == "allchannels";
-  const auto users = UsersIn(file, own_->commands());
-  // ACL SAVE can write rules that do not parse again. They were the users in force.
-  return EntriesIn(file, users ? *users : *all_);
+  return EntriesIn(file, own_->commands());
 }
 
 void NodeUsers::LogOutdatedEntries() const {
-  const auto users = UsersIn(file_, own_->commands());
-  if (!users) return;
-  const FileEntries entries = EntriesIn(file_, *users);
-  for (const auto& [name, user] : users->all()) {
+  const bool password_counts = !file_.requirepass.empty() && all_->default_user()->enabled();
+  for (const auto& [entry, line] : EntriesIn(file_, own_->commands())) {
+    if (!entry.starts_with(kUserDefinitions)) continue;
+    const std::string name = entry.substr(kUserDefinitions.size());
     const acl::UserPtr stored = all_->Find(name);
-    const bool differs = entries.contains(std::string(kUserDefinitions) + name)
-                             ? stored == nullptr || stored->Text() != user->Text()
-                             : stored->PasswordHashes() != user->PasswordHashes();
-    if (differs)
-      logging::Warn("user '{}' is not as configured here: a later statement has changed it", name);
+    if (stored != nullptr && stored->Text() == line.text) continue;
+    if (password_counts && entry == kDefaultUserEntry &&
+        KeepClosed(StoredUser(name, line.text, *all_), *stored).Text() == stored->Text())
+      continue;
+    logging::Warn(
+        "user '{}' is not as configured here, because the cluster keeps a later statement: to "
+        "restore the line, send ACL SETUSER {} reset, followed by its rules",
+        name, name);
+  }
+  const acl::User& usual = *all_->default_user();
+  if (password_counts && !usual.HasPasswordHash(acl::Sha256(file_.requirepass))) {
+    logging::Warn(
+        "'requirepass' is not the password of user 'default', because the cluster keeps another "
+        "statement: to make it so, send CONFIG SET requirepass with that password");
   }
 }
 
 void NodeUsers::Publish(bool reloaded) {
-  assert(definitions_ || !file_.in_cluster);  // The plain default user needs no password.
+  assert(definitions_ || !in_cluster());  // The plain default user needs no password.
   all_ = definitions_ ? std::make_shared<const acl::Users>(Joined(*definitions_)) : own_;
   joined_own_ = own_;
   joined_definitions_ = definitions_;
@@ -186,7 +195,7 @@ acl::Users NodeUsers::Joined(const DefinitionSet& definitions) const {
 }
 
 void NodeUsers::Change(const UsersApi::Edit& edit, UsersApi::Answer answer) {
-  if (!events_.change_definitions) {
+  if (!in_cluster()) {
     acl::Users users = *own_;
     if (const std::string error = edit(users); !error.empty()) return answer(error);
     own_ = std::make_shared<const acl::Users>(std::move(users));
@@ -228,9 +237,13 @@ void NodeUsers::Load(UsersApi::Answer answer) {
                   "WARNING: ACL errors detected, no change to the previously active ACL rules was "
                   "performed");
   }
+  const bool names_default = EntriesIn(file, own_->commands()).contains(kDefaultUserEntry);
   Change(
-      [read = *read](acl::Users& users) {
+      [this, read = *read, names_default](acl::Users& users) {
+        const acl::UserPtr stored = users.default_user();
         users = read;
+        if (in_cluster())
+          users.Put(names_default ? KeepClosed(*read.default_user(), *stored) : *stored);
         return std::string();
       },
       [this, text = file.text, answer = std::move(answer)](const std::string& error) {

@@ -60,6 +60,7 @@ class NodeUsers {
   acl::Denials& denials() { return denials_; }
 
  private:
+  bool in_cluster() const { return events_.change_definitions != nullptr; }
   void Publish(bool reloaded = false);
   acl::Users Joined(const DefinitionSet& definitions) const;
   bool ExtendsJoined(const DefinitionSet& definitions) const;

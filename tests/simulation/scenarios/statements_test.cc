@@ -2,17 +2,17 @@
 // Random commands, edits of files, restarts and empty disks are compared with a model of that rule.
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <map>
 #include <set>
 
+#include "tests/simulation/random.h"
 #include "tests/simulation/scenarios/fleet.h"
 
 namespace sim {
 namespace {
 
 constexpr Seat kStatingNodes = 3;
-constexpr uint64_t kVersionsOfEntry = 4;  // Few, so that files often return to an earlier one.
+constexpr uint64_t kVersionsOfEntry = 8;  // Few, so that files often return to an earlier one.
 constexpr uint64_t kNoLine = 0;
 constexpr const char* kUsersPath = "/users.acl";
 // Two users, the password of `default`, and a shared setting. A value is a small number.
@@ -37,6 +37,8 @@ class StatementModel {
       }
     }
     lost_.erase(seat);
+    std::erase_if(written_[seat],
+                  [&](auto& entry) { return !has_dir || file.at(entry) == kNoLine; });
     files_[seat] = file;
     running_.insert(seat);
     for (const Seat each : running_) Remember(each);
@@ -48,6 +50,8 @@ class StatementModel {
       const auto [before, since] = had_[seat][entry];
       if (version != before && StatedAt(entry, version) <= since)
         stated_at_[{entry, version}] = ++now_;
+      if (before == kNoLine) written_[seat].insert(entry);
+      if (version == kNoLine) written_[seat].erase(entry);
     }
     files_[seat] = file;
     for (const Seat each : running_) Remember(each);
@@ -68,7 +72,9 @@ class StatementModel {
   };
 
   void State(const std::string& entry, uint64_t version, bool is_edit) {
+    const bool is_known = stated_at_.contains({entry, version});
     stated_at_[{entry, version}] = ++now_;
+    if (entry != "timeout" && version != kNoLine && is_known) return;
     if (entry == "requirepass" && version == kNoLine) return;
     if (entry == "timeout" && !is_edit && in_force_[entry] == kNoLine) return;
     in_force_[entry] = version;
@@ -83,7 +89,7 @@ class StatementModel {
     const auto has_it = [&](auto& node) { return node.second[entry].version != kNoLine; };
     const Had had = lost_[seat][entry];
     return had.version != kNoLine && StatedAt(entry, kNoLine) <= had.since &&
-           std::ranges::none_of(had_, has_it);
+           !written_[seat].contains(entry) && std::ranges::none_of(had_, has_it);
   }
 
   void Remember(Seat seat) {
@@ -95,6 +101,7 @@ class StatementModel {
   std::map<std::pair<std::string, uint64_t>, uint64_t> stated_at_;
   std::map<Seat, std::map<std::string, Had>> had_;
   std::map<Seat, std::map<std::string, Had>> lost_;
+  std::map<Seat, std::set<std::string>> written_;  // A command has added these lines.
   std::map<Seat, Versions> files_;
   std::set<Seat> running_;
   uint64_t now_ = 0;
@@ -110,7 +117,8 @@ Words RulesOf(uint64_t version) {
 class StatementRun {
  public:
   explicit StatementRun(uint64_t seed)
-      : random_(seed),
+      : names_default_(seed % 2 == 0),
+        random_(seed),
         fleet_({.seed = seed,
                 .traits = {"forwarding"},
                 .nodes = kStatingNodes,
@@ -126,9 +134,9 @@ class StatementRun {
     const uint64_t choice = random_.Below(100);
     if (choice < 30) {
       Command(AnyRunning());
-    } else if (choice < 36) {
+    } else if (choice < 40) {
       LoadFile(AnyRunning());
-    } else if (choice < 44 && down_ == 0) {
+    } else if (choice < 48 && down_ == 0) {
       Stop(down_ = seat);
       story_ += "\nstop " + std::to_string(seat);
     } else {
@@ -143,6 +151,9 @@ class StatementRun {
     return seat != down_ ? seat : seat % kStatingNodes + 1;
   }
   const std::string& AnyEntry() { return kStatedEntries[random_.Below(kStatedEntries.size())]; }
+  uint64_t AnyVersion() {
+    return random_.Percent(25) ? kNoLine : random_.Between(1, kVersionsOfEntry);
+  }
 
   Reply Ask(Seat seat, const Words& command) {
     return Client(fleet_.cluster, seat).Pipeline({{"AUTH", "admin", "admin"}, command})[1];
@@ -166,18 +177,15 @@ class StatementRun {
     Insist(seat, command);
   }
 
-  // ACL LOAD is a command about all users.
+  // ACL LOAD is a command about all users, but no file here gives `default` a password.
   void LoadFile(Seat seat) {
     Versions& file = files_[seat];
-    const uint64_t password = random_.Between(1, kVersionsOfEntry);
     for (const char* user : {"alice", "bob"}) {
-      file[user] = random_.Below(kVersionsOfEntry + 1);
+      file[user] = AnyVersion();
       model_.Command(user, file[user]);
     }
     WriteUsers(seat, file);
     model_.Write(seat, file);
-    model_.Command("requirepass", password);
-    Insist(seat, {"CONFIG", "SET", "requirepass", WordOf(password)});
     Insist(seat, {"ACL", "LOAD"});
   }
 
@@ -186,7 +194,7 @@ class StatementRun {
     Stop(seat);
     Versions file = files_[seat];
     const uint64_t choice = random_.Below(100);
-    if (choice < 35) newest_[AnyEntry()] = random_.Below(kVersionsOfEntry + 1);
+    if (choice < 35) newest_[AnyEntry()] = AnyVersion();
     if (choice < 65) file = newest_;
     if (choice >= 85) file = earlier_[random_.Below(earlier_.size())];
     story_ += "\nrestart " + std::to_string(seat);
@@ -210,6 +218,7 @@ class StatementRun {
     WriteUsers(seat, file);
     SettingTexts& settings = fleet_.node(seat).settings;
     settings["aclfile"] = kUsersPath;
+    settings["acl-pubsub-default"] = random_.Percent(50) ? "allchannels" : "resetchannels";
     settings["requirepass"] = file.at("requirepass") ? WordOf(file.at("requirepass")) : "";
     settings["timeout"] = file.at("timeout") ? TimeoutOf(file.at("timeout")) : "";
     fleet_.Start({seat});
@@ -218,6 +227,7 @@ class StatementRun {
 
   void WriteUsers(Seat seat, const Versions& file) {
     std::string text = "user admin on >admin ~* &* +@all\n";
+    if (names_default_) text += "user default on nopass ~* &* +@all\n";
     for (const std::string user : {"alice", "bob"}) {
       if (file.at(user) == kNoLine) continue;
       text += "user " + user;
@@ -264,6 +274,7 @@ class StatementRun {
     }
   }
 
+  const bool names_default_;
   Random random_;
   Fleet fleet_;
   StatementModel model_;
@@ -277,8 +288,7 @@ class StatementRun {
 }  // namespace
 
 TEST_CASE("statements: the latest one wins on all nodes, through edits, restarts and empty disks") {
-  const char* const runs = std::getenv("LOOM_RUNS");
-  for (uint64_t seed = 1; seed <= (runs != nullptr ? std::stoull(runs) : 3); ++seed) {
+  for (const uint64_t seed : Seeds(3)) {
     CAPTURE(seed);
     StatementRun run(seed);
     for (int step = 0; step < 30; ++step) run.Step();

@@ -17,7 +17,8 @@ from released import RELEASED
 
 WAIT_SECONDS = 120
 ADMIN = "user admin on >admin ~* &* +@all"
-WORDS = ("old", "new", "other")
+OPEN = "user default on nopass ~* &* +@all"
+WORDS = ("old", "new", "other")  # An open user accepts all of them.
 
 
 def call(node: server.Server, *command: str) -> Any:
@@ -122,6 +123,104 @@ class Statements(Nodes):
             self.expect("default", "new")
         self.expect("app")
 
+    def test_acl_load_keeps_the_password_unless_the_file_gives_one(self) -> None:
+        self.form("requirepass old", acl=True)
+        call(self.node(0), "CONFIG", "SET", "requirepass", "new")
+        self.restart(2, acl=True)
+        for line, word in ("", "new"), (OPEN, "new"), ("user default on >other", "other"):
+            for number in 1, 2:
+                self.acl_file(number).write_text(f"{ADMIN}\n{line}\n")
+                call(self.node(number), "ACL", "LOAD")
+                self.expect("default", word)
+
+    def test_a_line_with_nopass_opens_nothing_and_revives_nothing(self) -> None:
+        secret = "cluster-secret a-secret-of-the-nodes"
+        self.form(secret, OPEN, "requirepass old")
+        self.restart(0, secret, OPEN)
+        self.expect("default", "old")
+        self.restart(1, secret, f"{OPEN} -flushdb", empty=True)
+        self.expect("default", "old")
+        call(self.node(0), "CONFIG", "SET", "requirepass", "new")
+        self.restart(2, secret, f"{OPEN} -flushall", "requirepass old")
+        self.expect("default", "new")
+        self.assertIn(b"no permissions", call(self.node(0), "ACL", "DRYRUN", "default", "FLUSHALL"))
+
+    def test_acl_pubsub_default_is_no_edit_of_a_line(self) -> None:
+        lines = "user app on >old", "user gone on >old"
+        self.form(*lines, "user news on >old +@all")
+        for command in "ACL SETUSER app resetpass >new", "ACL DELUSER gone":
+            call(self.node(0), *command.split())
+        for rule in "", "&*", "resetchannels":
+            self.restart(0, *lines, f"user news on >old +@all {rule}", "acl-pubsub-default allchannels")
+            self.expect("app", "new")
+            self.expect("gone")
+            allowed = call(self.node(0), "ACL", "DRYRUN", "news", "PUBLISH", "a", "b") == "OK"
+            self.assertEqual(allowed, rule == "&*")
+
+    def test_a_replaced_machine_removes_nothing_that_a_command_wrote_into_its_files(self) -> None:
+        self.form("requirepass old", acl=True)
+        first = self.node(0)
+        for command in "ACL SETUSER app on >new", "ACL SAVE", "CONFIG SET timeout 200", "CONFIG REWRITE":
+            call(first, *command.split())
+        first.stop()
+        first.start()
+        self.settle()
+        for _ in range(2):
+            self.restart(0, "requirepass old", acl=True, empty=True)
+            self.expect("app", "new")
+            self.assertEqual({call(node, "CONFIG", "GET", "timeout")[1] for node in self.nodes.servers}, {b"200"})
+
+    def test_a_file_that_is_changed_back_restores_only_settings(self) -> None:
+        first = "requirepass old", "user app on >old", "user gone on >old", "timeout 100"
+        self.form(*first)
+        self.restart(0, "requirepass new", "user app on >new", "timeout 200")
+        self.restart(0, *first)
+        self.expect("default", "new")
+        self.expect("app", "new")
+        self.expect("gone")
+        self.assertEqual({call(node, "CONFIG", "GET", "timeout")[1] for node in self.nodes.servers}, {b"100"})
+        for command in "CONFIG SET requirepass", "ACL SETUSER app reset", "ACL SETUSER gone reset":
+            self.assertIn(command, self.node(0).log())
+        call(self.node(0), "ACL", "SETUSER", "gone", "reset", "on", ">old")
+        call(self.node(0), "ACL", "SETUSER", "default", ">old")
+        self.restart(0, "requirepass new")
+        self.expect("gone")
+        self.expect("default", "new")
+
+    def test_each_rescue_with_a_new_password_works(self) -> None:
+        self.form("requirepass old")
+        for word in "new", "other":
+            self.restart(0, "requirepass old", f"user rescue on >{word} ~* &* +@all")
+            self.expect("rescue", word)
+            self.restart(0, "requirepass old")
+            self.expect("rescue")
+
+    def test_an_edit_of_a_loaded_aclfile_counts_at_the_next_start_unless_it_is_empty(self) -> None:
+        self.form("requirepass old", "user gone on >old", "user changed on >old", acl=True)
+        first = self.node(0)
+        call(first, "ACL", "LOAD")
+        edited = f"{ADMIN}\nuser changed on >new\n"
+        for text, has_user in ("", True), (edited, False), (edited + "user gone on >new\n", True):
+            self.acl_file(0).write_text(text)
+            first.stop()
+            first.start()
+            self.settle()
+            self.assertEqual(b"gone" in call(first, "ACL", "USERS"), has_user)
+            self.expect("default", "old")
+        self.nodes.make(0, *self.nodes.cluster_settings(3)).configure("requirepass old")  # It has no aclfile.
+        self.node(0).start()
+        self.settle()
+        self.expect("changed", "new")
+
+    def test_a_new_requirepass_replaces_the_password_of_a_line(self) -> None:
+        line = "user default on >old ~* +@read"
+        self.form(line, "requirepass other", acl=True)
+        self.expect("default", "old")  # As in Redis.
+        for number in range(2):
+            self.restart(number, line, "requirepass new", acl=True)
+            self.expect("default", "new")
+        self.assertIn(b"no permissions", call(self.node(2), "ACL", "DRYRUN", "default", "SET", "a", "1"))
+
     def test_an_edit_counts_on_its_node_without_a_majority(self) -> None:
         self.form("requirepass old")
         for node in self.nodes.servers:
@@ -155,6 +254,30 @@ class Upgrade(Nodes):
             self.expect("default", "old", "new")
         self.restart(1, "requirepass new")
         self.expect("default", "new")
+
+    def test_a_line_with_nopass_revives_no_requirepass(self) -> None:
+        self.form(OPEN, "requirepass old", program=RELEASED)
+        call(self.node(0), "ACL", "SETUSER", "default", "resetpass", ">new")
+        for number in range(3):
+            self.restart(number, OPEN, "requirepass old")
+            self.expect("default", "new")
+
+    def test_lines_are_recognized_with_any_acl_pubsub_default(self) -> None:
+        lines = "user app on >old", "user news on >old +@all &*"
+        self.form(*lines, "acl-pubsub-default allchannels", program=RELEASED)
+        call(self.node(0), "ACL", "SETUSER", "app", "resetpass", ">new")
+        for number, channels in enumerate(("resetchannels", "allchannels", "resetchannels")):
+            self.restart(number, *lines, f"acl-pubsub-default {channels}")
+            self.expect("app", "new")
+        self.restart(0, lines[0], "user news on >old +@all")
+        self.assertIn(b"no permissions", call(self.node(0), "ACL", "DRYRUN", "news", "PUBLISH", "a", "b"))
+
+    def test_a_saved_user_outlasts_the_machine_that_saved_it(self) -> None:
+        self.form("requirepass old", acl=True, program=RELEASED)
+        for command in "ACL SETUSER app on >new", "ACL SAVE", "ACL SETUSER later on":
+            call(self.node(0), *command.split())
+        self.restart(0, "requirepass old", acl=True, empty=True)
+        self.expect("app", "new")
 
     def roll(self, **options: Any) -> None:
         lines = ("user default on >old ~* +@all", "user app on >old", "user gone on >old", "user plain on >old",
