@@ -184,11 +184,14 @@ void RaftDriver::OnTruncated(const raft::Core::Truncation& truncation) {
   partition_.applier().OnGap();
   watchers_.AllChanged();
   state_.set_serving(false);
-  gates_.OnTruncated(truncation);
+  if (saver_ != nullptr) saver_->Abort();
+  // An early checkpoint with these entries is on disk until the worker has dropped it.
+  const bool may_be_on_disk = saver_ != nullptr && saver_->damaged() && !retention_.has_log();
+  gates_.OnTruncated(
+      {.last_kept = truncation.last_kept, .ours_alone = truncation.ours_alone && !may_be_on_disk});
   if (restorer_.active()) return;
   status_.Report("rebuilds its keyspace: entries above " + std::to_string(truncation.last_kept) +
                  " were replaced by a new leader's");
-  if (saver_ != nullptr) saver_->Abort();
   recovery_.Rebuild();
 }
 

@@ -21,6 +21,19 @@ constexpr size_t kHurriedBytes = 4 << 20;
 constexpr size_t kBehindBytes = 12 << 20;
 constexpr size_t kNegligibleBytes = 256 << 10;  // For one capture.
 
+// An entry whose term is unknown is committed, and has left the log.
+bool IsReplacedIn(const PartitionState& state, const raft::Position& entry) {
+  return entry.index > state.core().last().index ||
+         state.TermAt(entry.index).value_or(entry.term) != entry.term;
+}
+
+// A snapshot may have replaced that checkpoint already. If this fails, the next checkpoint does.
+void DropCheckpointAt(storage::CheckpointStore& store, storage::PartitionId id,
+                      const raft::Position& last) {
+  const auto info = store.Info(id).value_or(std::nullopt);
+  if (info && info->snapshot.last == last) (void)store.DropPartition(id);
+}
+
 }  // namespace
 
 struct CheckpointSaver::Running {
@@ -267,6 +280,11 @@ bool CheckpointSaver::LacksMemoryNeedlessly() const {
 
 void CheckpointSaver::Abort() {
   if (running()) Discard(Outcome::kAborted, "the state it was taken of was replaced");
+  // While its entries may still commit, the checkpoint is the best that a crash could leave.
+  if (!abandoned_ || !IsReplacedIn(state_, *abandoned_)) return;
+  executor_.Run([&store = store_, id = state_.id(),
+                 last = *abandoned_] { DropCheckpointAt(store, id, last); },
+                [] {});
 }
 
 void CheckpointSaver::AbortUncommitted() {

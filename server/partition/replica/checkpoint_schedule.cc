@@ -56,6 +56,8 @@ void CheckpointSchedule::Tick() {
   // The checkpoint removes the last traces of a re-created replica's old group.
   if (!running() && membership_.recreating() && state_.serving()) Start();
   if (!running() && snapshots_.TakeCheckpointWanted()) Start();
+  // An early checkpoint has replaced the last one, and was aborted.
+  if (!running() && !undecided && saver_->damaged() && newest().index == 0) Start();
   if (!running()) StartIfLogIsLong();
 }
 
