@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "server/partition/host/partition_host.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {
@@ -183,22 +184,34 @@ bool KeyRestorer::HandOver() {
 }
 
 // Without a log, a rebuild usually loses the replica. A leader cannot get a snapshot then, so it
-// rather gives up the few keys than the whole partition.
+// rather gives up the few keys than the whole partition. So does the replica that a recovery has
+// chosen, whose state replaces all others. After a warm stop, it would have to match its peers'.
 void KeyRestorer::GiveUp(bool may_wait) {
+  if (transfer_) status_.RequestFlush();
   transfer_.reset();
-  status_.RequestFlush();
+  const bool is_chosen = !may_wait && !status_.host().isolated_mark;
   raft::Replica& replica = state_.replica();
   const std::string count = " keys=" + std::to_string(missing_.names().size());
-  if (is_logged_ || !may_wait || missing_.is_unknown() || !state_.IsLeader()) {
+  const bool may_delete = may_wait ? state_.IsLeader() : is_chosen;
+  if (is_logged_ || missing_.is_unknown() || !may_delete) {
+    status_.RequestFlush();
     status_.Report("rebuilds its keyspace, because it cannot fetch what it has taken back" + count);
     replica.Unload();
     return recovery_.Rebuild();
   }
-  if (HandOver() || !replica.MayCompleteBy()) return;
+  // Each entry that is yet to be applied may use a missing key.
+  if (is_chosen && (state_.IsLeader() || state_.executed() != state_.core().last().index)) return;
+  status_.RequestFlush();
+  if (!is_chosen && (HandOver() || !replica.MayCompleteBy())) return;
   status_.owner().Report(status_.host(), /*error=*/!partition_.eviction().policy().evicts_any(),
                          "deletes the keys that no replica has sent" + count);
   state_.key_counts().evicted += missing_.names().size();
-  replica.CompleteBy(missing_.Abandon());
+  raft::Payload deletions = missing_.Abandon();
+  if (is_chosen) {
+    replica.Complete();
+  } else {
+    replica.CompleteBy(std::move(deletions));
+  }
   partition_.OnKeysRestored();
 }
 
