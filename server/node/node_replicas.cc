@@ -9,9 +9,31 @@
 #include "server/memory/shard/data_budget.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
+#include "storage/checkpoint/counted_reader.h"
 #include "storage/disk/temporary_file.h"
+#include "storage/tier/checkpoint/tiered_store.h"
 
 namespace server {
+namespace {
+
+// Reads the whole checkpoint. It must reach `log_start`, after which the log continues.
+bool IsCheckpointCorrupt(storage::CheckpointStore& store, uint32_t partition,
+                         raft::Index log_start) {
+  storage::ValueFiles files;  // A damaged value costs only its key.
+  auto opened =
+      store.tiered() ? store.tiered()->NewReader(partition, files) : store.NewReader(partition);
+  if (!opened && opened.error().code == storage::Code::kNotFound) return log_start != 0;
+  if (!opened) return opened.error().code == storage::Code::kCorrupt;
+  const auto reader = storage::CountRows(std::move(*opened), partition);
+  if (reader->info().snapshot.last.index < log_start) return true;
+  while (true) {
+    const auto row = reader->Next();
+    if (!row) return row.error().code == storage::Code::kCorrupt;
+    if (!*row) return false;
+  }
+}
+
+}  // namespace
 
 void NodeReplicas::OpenSingleServer() {
   const raft::NodeId self = storage_.self();
@@ -47,6 +69,20 @@ void NodeReplicas::OnUnloadable(uint32_t partition, const std::string& reason) {
       HasLog(partition) && (log == nullptr || (!log->corrupt && log->hard_state.term == 0));
   const raft::Position last = storage_.LastOnDisk(partition);
   keeper_->OnLost(partition, reason, last, is_log_gone ? kUnknownPosition : last);
+  const auto has_failed_recovery = [&](const LostReplica& lost) {
+    return lost.partition == partition && lost.is_unloadable;
+  };
+  if (std::ranges::none_of(keeper_->lost(), has_failed_recovery)) return;
+  // Giving the files up may lose writes, so a second read has to show that they are damaged.
+  const raft::Index log_start = log != nullptr && !log->corrupt ? log->start.index : 0;
+  const auto is_corrupt = std::make_shared<bool>(false);
+  shards_[0].loop().executor().Run(
+      [is_corrupt, &store = storage_.store(), partition, log_start] {
+        *is_corrupt = IsCheckpointCorrupt(store, partition, log_start);
+      },
+      [this, is_corrupt, partition] {
+        if (*is_corrupt && keeper_) keeper_->OnCorrupt(partition);
+      });
 }
 
 void NodeReplicas::OnConcluded(uint32_t partition, const raft::Position& last) {

@@ -41,7 +41,7 @@ class Group {
            !IsRemoved(placement_.recreated);
   }
 
-  // A store continues from the best replica that is left. If there is none, it keeps the files for
+  // A store continues from the replica that Find allows. If there is none, it keeps the files for
   // its operator. In a cache, a replica that lacks a write could bring a deleted value back.
   std::optional<RecoverySource> FindAfterFailure() const {
     const raft::NodeId failed = placement_.recreated;
@@ -53,10 +53,8 @@ class Group {
       return NodeOf(replica) == next->node && lost != nullptr && lost->is_warm;
     };
     next->is_complete = is_as_good && std::ranges::any_of(placement_.past, is_warm_source);
-    const bool is_cache =
-        partition_ != kControlGroup && (facts_.healing.may_lose_keys || facts_.healing.with_misses);
-    if (next->last.index != 0 && (is_as_good || !is_cache)) return next;
-    if (!is_cache) return std::nullopt;
+    if (next->last.index != 0 && (is_as_good || !IsCache())) return next;
+    if (!IsCache()) return std::nullopt;
     return RecoverySource{.node = NodeOf(failed), .last = {}};
   }
 
@@ -81,7 +79,7 @@ class Group {
              (FactsOf(replica) == nullptr || HasReport(replica));
     };
     const bool uses_past =
-        furthest.source.node == raft::kNobody ||
+        furthest.source.node == raft::kNobody || HasChosenLostEntries() ||
         (furthest.source.last.index == 0 && std::ranges::any_of(placement_.past, may_have_data));
     if ((uses_past || furthest.any_intact) && !AllPastNodesReported()) return std::nullopt;
     const bool is_warm = IsWarm();
@@ -90,6 +88,8 @@ class Group {
       if (competes && !Compare(replica, furthest)) return std::nullopt;
     }
     if (!is_warm && (MayMissOutgoing() || AnyMayWinElection())) return std::nullopt;
+    // The fault may pass, and a shorter log would bring deleted values back.
+    if (furthest.source.last < furthest.unloadable && !IsCache()) return std::nullopt;
     RecoverySource source = furthest.source;
     source.is_complete = is_warm;
     // A node that is chosen below would continue from its warm replica. So wait until no node calls
@@ -105,13 +105,29 @@ class Group {
   struct Furthest {
     RecoverySource source;
     bool any_intact = false;
+    raft::Position unloadable;  // Of the replicas that are no candidates until their nodes restart.
   };
+
+  bool IsCache() const {
+    return partition_ != kControlGroup &&
+           (facts_.healing.may_lose_keys || facts_.healing.with_misses);
+  }
+  // Whether the chosen replica has lost the entries that it had only in memory.
+  bool HasChosenLostEntries() const {
+    const raft::NodeId chosen = placement_.recreated;
+    const LostReplica* lost = LostReport(chosen);
+    return lost != nullptr && IsRecovering(placement_) &&
+           FactsOf(chosen)->healing.LogEndOf(partition_, chosen) > lost->last;
+  }
   // Returns false if the replica has not reported its last position yet.
   bool Compare(raft::NodeId replica, Furthest& furthest) const {
     const LostReplica* lost = LostReport(replica);
     const StrandedReplica* intact = lost == nullptr ? IntactReport(replica) : nullptr;
     if (lost == nullptr && intact == nullptr) return false;
-    if (lost != nullptr && lost->is_unloadable) return true;
+    if (lost != nullptr && lost->is_unloadable) {
+      furthest.unloadable = std::max(furthest.unloadable, lost->last);
+      return true;
+    }
     const raft::Position last = lost != nullptr ? lost->last : intact->what.last;
     if (last == kUnknownPosition) return false;
     if (lost != nullptr && lost->is_warm && !counts_warm_) return true;

@@ -52,9 +52,11 @@ void DecodeLeads(std::string_view text, std::vector<Leadership>& leads) {
 
 // The line follows those of the lost replicas.
 void DecodeUnloadable(std::string_view text, std::vector<LostReplica>& lost) {
-  ForEachRow<1>(text, [&](const auto& row) {
+  ForEachRow<3>(text, [&](const auto& row) {
     const auto found = std::ranges::find(lost, row[0], &LostReplica::partition);
-    if (found != lost.end()) found->is_unloadable = true;
+    if (found == lost.end()) return;
+    found->is_unloadable = true;
+    found->last = {.term = row[1], .index = row[2]};
   });
 }
 
@@ -105,16 +107,20 @@ std::string MemoryText(const MemoryShares& memory) {
   return text + "\n";
 }
 
-// Warm replicas have a line of their own, because earlier versions would trust their data.
+// Warm replicas have a line of their own, because earlier versions would trust their data. So do
+// the positions of unloadable ones:  unloadable=<partition>:<last term>:<last index>,...
 std::string LostText(const std::vector<LostReplica>& lost) {
   std::string plain;
   std::string warm;
   std::string unloadable;
+  const auto text_of = [](const raft::Position& last) {
+    return ":" + std::to_string(last.term) + ":" + std::to_string(last.index) + ",";
+  };
   for (const LostReplica& each : lost) {
-    if (each.is_unloadable) unloadable += std::to_string(each.partition) + ",";
-    (each.is_warm ? warm : plain) +=
-        std::to_string(each.partition) + ":" + std::to_string(each.generation) + ":" +
-        std::to_string(each.last.term) + ":" + std::to_string(each.last.index) + ",";
+    if (each.is_unloadable) unloadable += std::to_string(each.partition) + text_of(each.last);
+    (each.is_warm ? warm : plain) += std::to_string(each.partition) + ":" +
+                                     std::to_string(each.generation) +
+                                     text_of(each.is_unloadable ? kUnknownPosition : each.last);
   }
   return "lost=" + plain + (warm.empty() ? "" : "\nwarm=" + warm) +
          (unloadable.empty() ? "" : "\nunloadable=" + unloadable);

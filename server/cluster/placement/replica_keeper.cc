@@ -75,9 +75,8 @@ void ReplicaKeeper::LoseAtStart(
   assert(!started_);
   for (auto& [partition, replica] : replicas_) {
     if (replica.record.state == State::kWiping) continue;
-    if (const auto found = reasons.find(partition); found != reasons.end()) {
+    if (const auto found = reasons.find(partition); found != reasons.end())
       MarkLost(replica, found->second);
-    }
     if (replica.record.state == State::kLost) replica.last = last_on_disk(partition);
   }
   // If saving fails, the next start detects the same losses.
@@ -100,14 +99,19 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
   const auto found = replicas_.find(partition);
   if (found == replicas_.end() || found->second.record.state == State::kWiping) return;
   Replica& replica = found->second;
-  if (replica.record.state == State::kLost) {
-    if (replica.recreated == raft::kNobody) return;
+  const bool was_live = replica.record.state == State::kLive;
+  const raft::NodeId chosen = was_live ? replica.concluding : replica.recreated;
+  if (chosen == raft::kNobody && !was_live) return;
+  if (chosen != raft::kNobody) {
     logging::Error("partition {} cannot continue from its files here: {}", partition, reason);
-    replica.record.generation = GenerationOf(std::exchange(replica.recreated, raft::kNobody));
+    replica.record.generation = GenerationOf(chosen);
+    replica.recreated = raft::kNobody;
     replica.open = replica.unrecorded = false;
-    replica.is_unloadable = true;
-    log_end = std::max(log_end, replica.last);
-    last = kUnknownPosition;
+    // A concluding replica competes again if the end of its files is known.
+    replica.is_unloadable = !was_live || last == kUnknownPosition;
+    if (was_live && replica.is_unloadable && replica.stranded) last = replica.stranded->last;
+    if (!was_live) log_end = std::max(log_end, replica.last);
+    if (!was_live) last = std::max(last, replica.last);
   }
   MarkLost(replica, reason);
   // The position read at the start is outdated, because the host may have written since.
@@ -117,6 +121,11 @@ void ReplicaKeeper::OnLost(uint32_t partition, const std::string& reason, raft::
   Reconcile();
 }
 
+void ReplicaKeeper::OnCorrupt(uint32_t partition) {
+  const auto found = replicas_.find(partition);
+  if (found != replicas_.end() && found->second.is_unloadable) found->second.last = {};
+}
+
 void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
   if (replica.record.state == State::kLost) return;
   if (!reason.empty()) {  // An empty reason has already been logged.
@@ -124,7 +133,8 @@ void ReplicaKeeper::MarkLost(Replica& replica, const std::string& reason) {
                    replica.record.partition, ReplicaIdOf(node_, replica.record.generation), reason);
   }
   replica.record.state = State::kLost;
-  replica.open = replica.concluding = false;
+  replica.open = false;
+  replica.concluding = raft::kNobody;
   replica.stranded.reset();
   unhealthy_.insert(replica.record.partition);
 }
@@ -271,7 +281,7 @@ void ReplicaKeeper::Replace(uint32_t partition, const GroupPlacement& placement)
   const raft::NodeId wanted = placement.ReplicaOn(node_);
   assert(GenerationOf(wanted) > replica.record.generation);  // An id is never reused.
   const bool recreated = placement.recreated == wanted;
-  if (recreated && replica.record.state == State::kLive) return Conclude(replica);
+  if (recreated && replica.record.state == State::kLive) return Conclude(replica, wanted);
   if (!recreated && replica.has_stopped_warm && events_.keep) return Renew(replica, wanted);
   replica.has_stopped_warm = false;
   if (!recreated || replica.last == raft::Position() || replica.is_unloadable)
@@ -304,9 +314,9 @@ void ReplicaKeeper::Renew(Replica& replica, raft::NodeId wanted) {
 
 // A live replica's data is in memory or in an open log. It must be checkpointed and closed before a
 // new replica can start from it.
-void ReplicaKeeper::Conclude(Replica& replica) {
-  if (!replica.open || replica.concluding || !events_.conclude) return;
-  replica.concluding = true;
+void ReplicaKeeper::Conclude(Replica& replica, raft::NodeId wanted) {
+  if (!replica.open || replica.concluding != raft::kNobody || !events_.conclude) return;
+  replica.concluding = wanted;
   logging::Warn("partition {} lost a majority of its replicas: what replica {:x} has is kept",
                 replica.record.partition, ReplicaIdOf(node_, replica.record.generation));
   events_.conclude(replica.record.partition);
@@ -314,7 +324,7 @@ void ReplicaKeeper::Conclude(Replica& replica) {
 
 void ReplicaKeeper::OnConcluded(uint32_t partition, const raft::Position& last) {
   const auto found = replicas_.find(partition);
-  if (found == replicas_.end() || !found->second.concluding) return;
+  if (found == replicas_.end() || found->second.concluding == raft::kNobody) return;
   MarkLost(found->second, "");
   found->second.last = last;
   if (Save()) Reconcile();  // Otherwise Tick reconciles once saving succeeds.
@@ -410,8 +420,8 @@ void ReplicaKeeper::Wipe(uint32_t partition) {
     }
   }
   // A late OnConcluded or OnRecreated must not record the replica as one that has data.
-  replica.open = replica.concluding = replica.unrecorded = false;
-  replica.recreated = raft::kNobody;
+  replica.open = replica.unrecorded = false;
+  replica.concluding = replica.recreated = raft::kNobody;
   replica.warm_voters.clear();
   replica.has_stopped_warm = replica.is_unloadable = false;
   replica.wiping = true;

@@ -96,6 +96,8 @@ class ReplicaKeeper {
   // position of its remaining data, and `log_end` its LogEnd, if known.
   void OnLost(uint32_t partition, const std::string& reason, raft::Position last = kUnknownPosition,
               raft::Position log_end = kUnknownPosition);
+  // The files of an unloadable replica are damaged, so no later attempt could load them.
+  void OnCorrupt(uint32_t partition);
   // An open replica has had no leader for long, or has one again: see HostOwner::OnStranded.
   void OnStranded(uint32_t partition, std::optional<Stranded> stranded);
   // Completes `conclude`. The host is closed, and its checkpoint covers the log up to `last`.
@@ -124,9 +126,9 @@ class ReplicaKeeper {
   struct Replica {
     Record record;
     bool open = false;
-    bool wiping = false;                    // Waits for OnWiped.
-    bool concluding = false;                // Waits for OnConcluded.
-    std::optional<Stranded> stranded = {};  // While it is open.
+    bool wiping = false;                      // Waits for OnWiped.
+    raft::NodeId concluding = raft::kNobody;  // The replica that waits for OnConcluded.
+    std::optional<Stranded> stranded = {};    // While it is open.
     uint64_t retry_ms = 0;
     raft::Position last = kUnknownPosition;  // While it is lost.
     raft::NodeId recreated = raft::kNobody;  // The replica being re-created from this data.
@@ -145,7 +147,7 @@ class ReplicaKeeper {
   void MarkLost(Replica& replica, const std::string& reason);
   void Create(uint32_t partition, raft::NodeId replica, const GroupPlacement& placement);
   void Open(Replica& replica);
-  void Conclude(Replica& replica);
+  void Conclude(Replica& replica, raft::NodeId wanted);
   void Abandon(Replica& replica, const GroupPlacement& placement);
   void Replace(uint32_t partition, const GroupPlacement& placement);
   void Renew(Replica& replica, raft::NodeId wanted);

@@ -96,6 +96,7 @@ void Replicas::Add(const PartitionHost::Options& options, const Files& files, bo
   const storage::PartitionId id = options.partition.id;
   if (files.logged && log_.failed()) {
     if (at_start) --loop_.shared().counters.partitions_loading;
+    if (options.recreated) return node_.OnUnloadable(id, kLogFailed);
     return node_.OnLost(id, kLogFailed, kUnknownPosition, kUnknownPosition);
   }
   // The payload of these frames, little-endian:  partition u32 | message

@@ -18,6 +18,18 @@ Plan OnePartition(bool is_cache, uint64_t seed = 1) {
   return plan;
 }
 
+Plan StoreWithoutLog() {
+  Plan plan = OnePartition(/*is_cache=*/false);
+  plan.logged = plan.synced = false;
+  plan.settings = {{"save", "3600 1"}, {"wal-memory-size", "256kb"}};
+  return plan;
+}
+
+storage::Status FailReads(std::string_view operation) {
+  if (operation != "read") return {};
+  return tl::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
+}
+
 struct Trio {
   explicit Trio(Plan plan) : fleet(std::move(plan)) {
     fleet.Form();
@@ -41,6 +53,42 @@ struct Trio {
     fleet.cluster.network.Heal();
     fleet.cluster.network.Isolate(second);
     fleet.cluster.Spawn([this] { fleet.Ask(leader, {"SET", "undecided", "1"}); });
+  }
+
+  // The leader runs `command` alone. Its successor writes "second" to all keys.
+  void Depose(const Words& command) {
+    fleet.cluster.network.Isolate(leader);
+    Client client(fleet.cluster, leader);
+    client.timeout = 200 * kMillisecond;
+    client.Pipeline({command});
+    REQUIRE(fleet.Until([&] { return fleet.Leader(0) != 0 && fleet.Leader(0) != leader; }));
+    fleet.Write("second");
+  }
+
+  // Returns within microseconds of the message.
+  void AwaitLogged(Seat seat, const std::string& words) {
+    for (int i = 0; i < 500'000 && !fleet.Logged(seat, words); ++i) fleet.Run(20);
+    REQUIRE(fleet.Logged(seat, words));
+  }
+
+  // The control group shares the log of partition 0.
+  void FailLog(Seat seat) {
+    NodeMachine& node = fleet.node(seat);
+    node.disk_damaged = true;
+    node.disk().faults().write_errors = DiskFaults::kForEver;
+    fleet.Ask(seat % 3 + 1, {"ACL", "SETUSER", "someone"});
+    REQUIRE(fleet.Until([&] { return fleet.Logged(seat, "the log of its shard has failed"); }));
+    node.disk().faults().write_errors = 0;
+  }
+
+  // All replicas are lost, but their files have every write.
+  void LosePower() {
+    fleet.Run(3 * kSecond);
+    for (Seat seat = 1; seat <= 3; ++seat) {
+      fleet.node(seat).LosePower();
+      fleet.node(seat).disk_damaged = true;
+    }
+    fleet.cluster.network.Heal();
   }
 
   void SaveAll() {
@@ -150,6 +198,184 @@ TEST_CASE("second faults: a store that can load no replica keeps their files") {
   fleet.StartStopped();
   fleet.AwaitWhole();
   CHECK(fleet.Read() == "first");
+}
+
+TEST_CASE("second faults: a passing fault does not cost a store its best replica") {
+  Plan plan = OnePartition(/*is_cache=*/false);
+  plan.synced = false;
+  Trio trio(plan);
+  Fleet& fleet = trio.fleet;
+  NodeMachine& best = fleet.node(trio.leader);
+  trio.SaveAll();
+  trio.LeaveThirdBehind();
+  trio.LosePower();
+  trio.Damage({trio.second});
+  const auto usual = best.store().fault;
+  SUBCASE("its checkpoint cannot be read") {
+    best.store().fault = FailReads;
+    fleet.StartStopped();
+  }
+  SUBCASE("its log fails once") {
+    fleet.Start({trio.leader, trio.second});
+    fleet.Run(3 * kSecond);
+    trio.FailLog(trio.leader);
+    fleet.StartStopped();
+  }
+  REQUIRE(fleet.Until([&] { return fleet.Logged(trio.leader, "cannot continue from its files"); }));
+  fleet.Run(30 * kSecond);
+  best.Kill();
+  best.store().fault = usual;
+  fleet.StartStopped();
+  CHECK(trio.Get("late") == "written");
+  fleet.AwaitWhole();
+}
+
+TEST_CASE("second faults: after a passing fault, a store takes a replica that is as good") {
+  for (Seat spared = 1; spared <= 3; ++spared) {
+    CAPTURE(spared);
+    Plan plan = OnePartition(/*is_cache=*/false);
+    plan.synced = false;
+    Trio trio(plan);
+    trio.SaveAll();
+    trio.LosePower();
+    for (Seat seat = 1; seat <= 3; ++seat) {
+      if (seat != spared) trio.fleet.node(seat).store().fault = FailReads;
+    }
+    trio.fleet.StartStopped();
+    CHECK(trio.fleet.Read() == "first");
+  }
+}
+
+TEST_CASE("second faults: the next replica is tried if the chosen one fails before it has saved") {
+  Plan plan = OnePartition(/*is_cache=*/false);
+  plan.synced = false;
+  Trio trio(plan);
+  Fleet& fleet = trio.fleet;
+  fleet.Run(3 * kSecond);
+  for (const Seat seat : {trio.leader, trio.second}) {
+    fleet.node(seat).LosePower();
+    fleet.node(seat).disk_damaged = true;
+  }
+  fleet.node(trio.third).faults.store_error_percent = 100;
+  fleet.StartStopped();
+  REQUIRE(fleet.Until([&] { return fleet.Logged(trio.third, "has is kept"); }));
+  trio.FailLog(trio.third);
+  CHECK(fleet.Read() == "first");
+}
+
+TEST_CASE("second faults: a recovery without a log costs a deposed leader only its missing keys") {
+  Trio trio(StoreWithoutLog());
+  Fleet& fleet = trio.fleet;
+  REQUIRE(fleet.Ask(trio.leader, {"SET", "deleted", "old"}) == "OK");
+  trio.SaveAll();
+  REQUIRE(fleet.Ask(trio.leader, {"DEL", "deleted"}) == "1");
+  REQUIRE(fleet.Ask(trio.leader, {"SET", "kept", "written"}) == "OK");
+  REQUIRE(fleet.Ask(trio.leader, {"SET", "missing", "old"}) == "OK");
+  for (int i = 0; i < 40; ++i)
+    REQUIRE(fleet.Ask(trio.leader, {"SET", "ballast", std::string(20'000, '.')}) == "OK");
+  trio.Depose({"SET", "missing", "lost"});
+  fleet.cluster.network.Heal();
+  trio.AwaitLogged(trio.leader, "takes back the writes");
+  fleet.Kill({trio.second, trio.third});
+  fleet.StartStopped();
+  CHECK(trio.Get("kept") == "written");
+  CHECK(trio.Get("deleted") == "nil");
+  CHECK(trio.Get("missing") == "nil");
+  CHECK(fleet.Logged(trio.leader, "deletes the keys that no replica has sent keys=1"));
+  fleet.AwaitWhole();
+  CHECK(fleet.cluster.Settle());
+}
+
+TEST_CASE("second faults: a warm stop saves no keyspace that lacks keys") {
+  Plan plan = OnePartition(/*is_cache=*/true);
+  plan.settings["tiering"] = "yes";
+  Trio trio(plan);
+  Fleet& fleet = trio.fleet;
+  REQUIRE(fleet.Ask(trio.leader, {"SET", "missing", "old"}) == "OK");
+  trio.Depose({"SET", "missing", "lost"});
+  fleet.cluster.network.Heal();
+  trio.AwaitLogged(trio.leader, "takes back the writes");
+  fleet.cluster.network.Isolate(trio.leader);
+  fleet.Shutdown(trio.leader);
+  CHECK(fleet.Logged(trio.leader, "cannot fetch what it has taken back"));
+  CHECK_FALSE(fleet.Logged(trio.leader, "deletes the keys"));
+  fleet.cluster.network.Heal();
+  fleet.StartStopped();
+  fleet.AwaitWhole();
+  CHECK(fleet.cluster.Settle());
+  CHECK(trio.Get("missing") == "old");
+}
+
+TEST_CASE("second faults: the newest checkpoint wins if the chosen replica is lost from memory") {
+  for (const bool others_save : {false, true}) {
+    CAPTURE(others_save);
+    Plan plan = StoreWithoutLog();
+    plan.traits = {"forwarding", "one-redis"};
+    Trio trio(plan);
+    Fleet& fleet = trio.fleet;
+    trio.SaveAll();
+    REQUIRE(fleet.Ask(trio.leader, {"SET", "saved", "written"}) == "OK");
+    REQUIRE(fleet.Ask(trio.leader, {"SAVE"}) == "OK");
+    for (int i = 0; i < 40; ++i)
+      REQUIRE(fleet.Ask(trio.leader, {"SET", "ballast", std::string(20'000, '.')}) == "OK");
+    trio.Depose({"SET", "missing", "lost"});
+    if (others_save) REQUIRE(fleet.Ask(fleet.Leader(0), {"SAVE"}) == "OK");
+    // It applies SWAPDB only when the recovery has chosen it, and then has to rebuild.
+    const Seat successor = fleet.Leader(0);
+    fleet.Kill({successor == trio.second ? trio.third : trio.second});
+    Client client(fleet.cluster, successor);
+    client.timeout = 50 * kMillisecond;
+    client.Pipeline({{"SWAPDB", "1", "2"}});
+    fleet.cluster.network.ResetConnections(trio.leader);
+    fleet.cluster.network.Heal();
+    trio.AwaitLogged(trio.leader, "takes back the writes");
+    fleet.Kill({successor});
+    fleet.StartStopped();
+    CHECK(fleet.Read() == (others_save ? "second" : "first"));
+    CHECK(trio.Get("saved") == "written");
+    CHECK(fleet.Logged(trio.leader, "neither in memory nor in a log"));
+    fleet.AwaitWhole();
+  }
+}
+
+TEST_CASE("second faults: a checkpoint of writes that were replaced is dropped, and taken again") {
+  for (const bool completes : {false, true}) {
+    CAPTURE(completes);
+    Plan plan = StoreWithoutLog();
+    plan.limits.snapshot_chunk_bytes = 100;
+    Trio trio(plan);
+    Fleet& fleet = trio.fleet;
+    Network& network = fleet.cluster.network;
+    trio.SaveAll();
+    trio.LeaveThirdBehind();
+    fleet.node(trio.second).faults.store_error_percent = 100;  // It gets no newer checkpoint.
+    network.ResetConnections(trio.third);
+    network.Heal();
+    network.Isolate(trio.second);
+    std::string reply;
+    fleet.cluster.Spawn([&] { reply = fleet.Ask(trio.leader, {"SET", "undecided", "1"}); });
+    trio.AwaitLogged(trio.leader, "sends a snapshot");
+    network.ResetConnections(trio.second);
+    network.Heal();
+    network.Isolate(trio.leader);
+    const server::PartitionHost& successor = *fleet.node(trio.second).replica(0)->host;
+    REQUIRE(fleet.Until([&] { return successor.state().IsLeader(); }));
+    network.ResetConnections(trio.leader);
+    network.Heal();
+    trio.AwaitLogged(trio.leader, "takes back the writes");
+    fleet.Kill({trio.third});  // It would make the next leader take a checkpoint.
+    if (!completes) fleet.Kill({trio.second});
+    fleet.Run(3 * kSecond);
+    // A crash before the checkpoint was dropped could have brought the write back.
+    CHECK_MESSAGE(reply.find("UNCERTAIN") != std::string::npos, reply);
+    fleet.Kill({trio.leader});
+    if (completes) fleet.Kill({trio.second});
+    fleet.node(trio.second).Repair();
+    fleet.StartStopped();
+    CHECK(trio.Get("undecided") == "nil");
+    CHECK(trio.Get("late") == (completes ? "written" : "nil"));
+    CHECK(fleet.Read() == "first");
+  }
 }
 
 TEST_CASE("second faults: a cache keeps its keys if the third replica is known to have them all") {
