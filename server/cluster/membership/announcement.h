@@ -62,7 +62,7 @@ struct LostReplica {
   // Its node has stopped in order, and its checkpoint holds its whole log. The group may have gone
   // on since, so the data is known to be complete only if all replicas are warm.
   bool is_warm = false;
-  bool is_unloadable = false;  // A recovery has chosen it and failed. `last` is kUnknownPosition.
+  bool is_unloadable = false;  // A recovery from it has failed. `last` is {0,0} if it is corrupt.
   bool operator==(const LostReplica&) const = default;
 };
 
