@@ -21,7 +21,7 @@ TEST_CASE("live config: a second rewrite removes a user that the first has writt
   server::LiveConfig live(config, shards, storage, certificates, users);
   const auto file_has_alice_after = [&](const server::UsersApi::Edit& edit) {
     users.Change(edit, [](const std::string& error) { CHECK(error.empty()); });
-    CHECK(live.Rewrite() == "+OK\r\n");
+    CHECK(live.Rewrite().has_value());
     return server::ReadTextFile(path).value().find("user alice") != std::string::npos;
   };
 
