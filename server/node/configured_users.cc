@@ -1,5 +1,7 @@
 #include "server/node/configured_users.h"
 
+#include <algorithm>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -29,6 +31,37 @@ FileEntry EntryOfLine(std::span<const std::string_view> words, const acl::Catalo
   return {.text = all_channels ? wide : narrow,
           .digest = commands::DigestOfEntry(narrow == wide ? narrow : narrow + "\n" + wide),
           .old_digests = {commands::DigestOfEntry(narrow), commands::DigestOfEntry(wide)}};
+}
+
+bool AllowsCommandsOf(const acl::Selector& inner, const acl::Selector& outer,
+                      const acl::Catalogue& commands) {
+  const auto is_covered = [&](acl::CommandId id, std::span<const std::string_view> args) {
+    const acl::Attempt attempt{.command = id, .args = args, .keys = {}};
+    return inner.Check(commands, attempt).denied == acl::Denied::kCommand ||
+           outer.Check(commands, attempt).denied != acl::Denied::kCommand;
+  };
+  for (size_t id = 0; id < commands.commands().size(); ++id) {
+    if (!is_covered(static_cast<acl::CommandId>(id), {})) return false;
+  }
+  const std::string rules = inner.CommandsText();
+  return std::ranges::all_of(base::Split(rules, ' '), [&](std::string_view rule) {
+    const std::vector<std::string_view> args = base::Split(rule.substr(1), '|');  // +select|0
+    const std::optional<acl::CommandId> id = commands.Find(args[0]);
+    return !id || args.size() == 1 || is_covered(*id, args);
+  });
+}
+
+bool AllowsPatternsOf(const acl::Selector& inner, const acl::Selector& outer) {
+  const std::string rules = inner.KeysText() + " " + inner.ChannelsText();
+  const std::string outer_rules = outer.KeysText();
+  const std::vector<std::string_view> outer_keys = base::Split(outer_rules, ' ');
+  return std::ranges::all_of(base::Split(rules, ' '), [&](std::string_view rule) {
+    if (rule.empty()) return true;
+    if (rule.starts_with('&')) return outer.AllowsChannel(rule.substr(1), /*is_pattern=*/true);
+    const std::string_view with_all_access = rule.substr(rule.find('~'));
+    return outer.all_keys() || std::ranges::count(outer_keys, rule) != 0 ||
+           std::ranges::count(outer_keys, with_all_access) != 0;
+  });
 }
 
 }  // namespace
@@ -68,6 +101,19 @@ FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands) {
   if (!file.path.empty()) add(commands::kAclFileEntry, "");
   if (!file.requirepass.empty()) add(commands::kPasswordEntry, acl::Sha256(file.requirepass));
   return entries;
+}
+
+bool IsWithin(const acl::User& user, const acl::User& other) {
+  const auto is_valid = [&](const std::string& hash) { return other.HasPasswordHash(hash); };
+  const bool logs_in_less =
+      other.no_password() ||
+      (!user.no_password() && std::ranges::all_of(user.PasswordHashes(), is_valid));
+  if (!logs_in_less || (user.enabled() && !other.enabled())) return false;
+  return std::ranges::all_of(user.selectors(), [&](const acl::Selector& inner) {
+    return std::ranges::any_of(other.selectors(), [&](const acl::Selector& outer) {
+      return AllowsCommandsOf(inner, outer, user.commands()) && AllowsPatternsOf(inner, outer);
+    });
+  });
 }
 
 acl::User KeepClosed(acl::User line, const acl::User& stored) {

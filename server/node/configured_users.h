@@ -29,6 +29,10 @@ FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands);
 // `nopass` often stands beside a `requirepass`: such a line keeps the stored passwords.
 acl::User KeepClosed(acl::User line, const acl::User& stored);
 
+// True only if `other` allows every login and every command that `user` does. It compares patterns
+// by their text, so it may miss that one pattern covers another.
+bool IsWithin(const acl::User& user, const acl::User& other);
+
 // Another version may have written the rules. Unknown rules are logged and skipped, so a command
 // that this version lacks is neither allowed nor denied.
 acl::User StoredUser(const std::string& name, std::string_view rules, const acl::Users& among);

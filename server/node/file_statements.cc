@@ -123,10 +123,20 @@ acl::User DefaultUserOf(std::string_view rules, const acl::Users& plain) {
   return StoredUser(std::string(acl::kDefaultUser), rules, plain);
 }
 
-// Until `default` is stored, the `requirepass` of every node is valid.
-bool IsValidPassword(const DefinitionSet& present, std::string_view hash, const acl::Users& plain) {
-  const Definition* const stored = present.Find(kDefaultUserEntry);
-  return stored == nullptr || DefaultUserOf(stored->bytes, plain).HasPasswordHash(hash);
+// Whether stating this user's line or `requirepass` could only take access away.
+bool GrantsNothing(const DefinitionSet& present, const std::string& entry, std::string_view text,
+                   const acl::Users& plain) {
+  if (entry == commands::kPasswordEntry) {
+    // Until `default` is stored, the `requirepass` of every node is valid.
+    const Definition* const stored = present.Find(kDefaultUserEntry);
+    return stored == nullptr || DefaultUserOf(stored->bytes, plain).HasPasswordHash(text);
+  }
+  const Definition* const stored = present.Find(entry);
+  if (!IsUserEntry(entry) || stored == nullptr || stored->bytes.empty()) return false;
+  const std::string name = entry.substr(kUserDefinitions.size());
+  const acl::User user = StoredUser(name, stored->bytes, plain);
+  const acl::User line = StoredUser(name, text, plain);
+  return IsWithin(entry == kDefaultUserEntry ? KeepClosed(line, user) : line, user);
 }
 
 // The default user of a cluster that has stored none. As in Redis, the passwords of a line hide
@@ -211,11 +221,9 @@ std::vector<DefinitionChange> StateEntries(const DefinitionSet& present, const F
   const bool has_record = records.nodes.contains(owner.node);
   auto [stated, returned] =
       CompareWithRecords(records, owner, entries, present.revision + 1, Author::kOperator);
-  // A password that is valid anyway revives nothing, and must end the others.
-  const auto password = entries.find(commands::kPasswordEntry);
-  if (returned.contains(commands::kPasswordEntry) &&
-      IsValidPassword(present, password->second.text, plain))
-    stated.insert(password->first);
+  for (const std::string& entry : returned) {
+    if (GrantsNothing(present, entry, entries.at(entry).text, plain)) stated.insert(entry);
+  }
   // The release that wrote this directory kept no record, so the file may be of any age.
   if (owner.has_directory && !commands::HasRecordOfUsers(present, owner.node))
     std::erase_if(stated, IsUserEntry);

@@ -4,8 +4,8 @@
 // Nodes cannot tell when a file was edited, so they compare it with the cluster's records
 // (server/commands/file_records.h). An entry is a statement if it differs from the version that
 // this node had, unless another node has stated it since then. A node without a record had no
-// version, so it states only what no node has ever had. The same holds for the text of a user or
-// the password on every node, because a file that was changed back may just be an old one.
+// version, so it states only what no node has ever had. A user or password that is changed back
+// counts only if it grants nothing, because that file may just be an old one.
 #pragma once
 
 #include <functional>

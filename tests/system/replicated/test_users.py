@@ -170,6 +170,22 @@ class Statements(Nodes):
             self.expect("app", "new")
             self.assertEqual({call(node, "CONFIG", "GET", "timeout")[1] for node in self.nodes.servers}, {b"200"})
 
+    def test_a_line_that_is_changed_back_takes_away_what_it_lacks(self) -> None:
+        first = ("user reader on >old %R~page:* +@read", "user second on >old", "user spare off >old",
+                 "user writer on >old ~* +@all")
+        self.form(*first)
+        self.restart(0, "user reader on >old ~page:* ~job:* &* +@all", "user second on >old >new",
+                     "user spare on >old", "user writer on >old ~* +@read +select|0")
+        self.expect("second", "old", "new")
+        self.expect("spare", "old")
+        self.restart(0, *first)
+        self.expect("second", "old")
+        self.expect("spare")
+        for node in self.nodes.servers:
+            self.assertEqual(call(node, "ACL", "DRYRUN", "reader", "GET", "page:1"), b"OK")
+            for user, *command in ("reader", "SET", "page:1", "x"), ("reader", "GET", "job:1"), ("writer", "DEL", "k"):
+                self.assertIn(b"no permissions", call(node, "ACL", "DRYRUN", user, *command))
+
     def test_a_file_that_is_changed_back_restores_only_settings(self) -> None:
         first = "requirepass old", "user app on >old", "user gone on >old", "timeout 100"
         self.form(*first)
