@@ -17,7 +17,7 @@ namespace {
 // channel is after all channels, and then changes nothing.
 std::string TextOfLine(std::span<const std::string_view> words, const acl::CataloguePtr& commands,
                        bool all_channels) {
-  acl::User user(std::string(words[0]), commands, all_channels);
+  acl::User user(std::string(words.front()), commands, all_channels);
   for (const std::string& rule : acl::JoinSelectors(words.subspan(1)).rules) (void)user.Apply(rule);
   return user.Text();
 }

@@ -96,11 +96,12 @@ bool Connection::Send() {
   return false;
 }
 
-// A client that is closed in the middle of its output has lost replies anyway. It does not read,
-// and may be closed for its memory.
+// A client that is closed for a limit, or in the middle of its output, has lost replies anyway. It
+// may never read, and must learn at once that it is closed.
 void Connection::CloseSocket() {
   std::unique_ptr<Socket> socket = std::move(socket_);
-  if (!session_.sending()) draining_.Close(std::move(socket));
+  const bool exceeds_limit = session_.status().reason().kind == CloseReason::Kind::kLimit;
+  if (!exceeds_limit && !session_.sending()) draining_.Close(std::move(socket));
 }
 
 // The socket gets a copy of a few bytes only, because other clients may share the rest.

@@ -43,7 +43,8 @@ class Survivors(case.Case):
 
     def test_one_node_that_wants_misses_takes_no_write_of_a_store_alone(self) -> None:
         fleet = self.deploy(view="one-redis", partitions=1, serves=["http"])
-        odd = fleet.make(0, "--heal-with-misses", "yes").start()
+        # The profile gives it another default. An edit of the setting itself would apply to all nodes.
+        odd = fleet.make(0, "--profile", "cache", "--appendonly", "yes").start()
         self.eventually(lambda: may_stop(odd), True)
         for node in fleet.servers[1:]:
             node.stop()

@@ -182,7 +182,7 @@ class Statements(Nodes):
         self.expect("second", "old")
         self.expect("spare")
         for node in self.nodes.servers:
-            self.assertEqual(call(node, "ACL", "DRYRUN", "reader", "GET", "page:1"), b"OK")
+            self.assertEqual(call(node, "ACL", "DRYRUN", "reader", "GET", "page:1"), "OK")
             for user, *command in ("reader", "SET", "page:1", "x"), ("reader", "GET", "job:1"), ("writer", "DEL", "k"):
                 self.assertIn(b"no permissions", call(node, "ACL", "DRYRUN", user, *command))
 
