@@ -75,11 +75,6 @@ std::vector<Setting> ClusterRows() {
        "`yes` means `cluster-view forwarding`, unless the view is `one-redis`."},
       {"cluster-standalone", When::kAtStart, "no", BoolKind{&Settings::shown_cluster_standalone},
        "`yes` means `cluster-view one-redis`, with a default of `partitions 1`."},
-      {"master-port", When::kAtStart, "0", IntegerKind{&Settings::master_port, 0, 65535},
-       "Port for load balancers, at which every node of one Redis presents itself as the master. "
-       "In all else it is like `port`. 0 means none."},
-      {"tls-master-port", When::kAtStart, "0", IntegerKind{&Settings::tls_master_port, 0, 65535},
-       "Like `master-port`, with the certificates and rules of `tls-port`."},
       {"redis-cluster-port", When::kAtStart, "0",
        IntegerKind{&Settings::redis_cluster_port, 0, 65535},
        "Second port for clients, which shows Redis Cluster and answers `MOVED`. 0 means none. "
@@ -180,6 +175,11 @@ std::vector<Setting> DiscoveryRows() {
       {"pod-namespace", When::kAtStart, "", TextKind{&Settings::pod_namespace},
        "With `discovery dns`, the namespace in the announced host name. If empty, "
        "`POD_NAMESPACE`."},
+      {"master-port", When::kAtStart, "0", IntegerKind{&Settings::master_port, 0, 65535},
+       "Port for load balancers, at which every node of one Redis presents itself as the master. "
+       "In all else it is like `port`. 0 means none."},
+      {"tls-master-port", When::kAtStart, "0", IntegerKind{&Settings::tls_master_port, 0, 65535},
+       "Like `master-port`, with the certificates and rules of `tls-port`."},
       {"master-service", When::kAtStart, "", TextKind{&Settings::master_service},
        "A Service of Kubernetes, which the pods of one Redis narrow to the master's pod. Empty "
        "means none. Needs `discovery dns`."},
