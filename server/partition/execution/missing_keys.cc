@@ -1,9 +1,13 @@
 #include "server/partition/execution/missing_keys.h"
 
+#include <algorithm>
+#include <cassert>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/function_ref.h"
 #include "server/call/key_positions.h"
 #include "server/partition/execution/effect_batch.h"
@@ -29,6 +33,12 @@ bool IgnoresOldValues(const Command& effect) {
          effect.verb() == Verb::kFlushDatabase;
 }
 
+SlotEdit SlotEditOf(std::span<const std::string_view> marker) {
+  std::optional<SlotEdit> edit = base::DecodeFields<SlotEdit>(marker.back());
+  assert(edit && "a marker of slots does not parse");
+  return std::move(*edit);
+}
+
 }  // namespace
 
 void MissingKeys::TakeBack(std::span<const raft::Entry> entries) {
@@ -44,7 +54,15 @@ void MissingKeys::TakeBack(std::span<const raft::Entry> entries) {
 void MissingKeys::TakeBackEffect(int database, std::span<const std::string_view> effect) {
   if (database == kMarkerDatabase) {
     if (effect[0] == kLedgerMarker) Add(storage::kLedgerDatabase, effect[1]);
-    if (effect[0] == kSlotsMarker || effect[0] == kPositionMarker) is_unknown_ = true;
+    if (effect[0] == kPositionMarker) is_unknown_ = true;
+    if (effect[0] != kSlotsMarker) return;
+    // Any other edit changes the state of its move too, on which the later edits depend.
+    const SlotEdit edit = SlotEditOf(effect);
+    if (edit.kind != SlotEdit::Kind::kKeys) is_unknown_ = true;
+    for (const KeyChange& change : edit.changes) {
+      if (change.kind != KeyChange::Kind::kDelete) is_unknown_ = true;
+      Add(change.database, change.key);
+    }
     return;
   }
   const Command* command = CommandOf(effect);
@@ -62,7 +80,13 @@ bool MissingKeys::Omits(int database, std::span<const std::string_view> effect,
     // The marker has the whole record.
     if (effect[0] == kLedgerMarker)
       names_.erase({storage::kLedgerDatabase, std::string(effect[1])});
-    is_unknown_ = effect[0] == kSlotsMarker;
+    // The other changes of an edit replace their keys.
+    const auto changes_missing_key = [this](const KeyChange& change) {
+      return change.kind == KeyChange::Kind::kEffect &&
+             names_.contains({change.database, change.key});
+    };
+    is_unknown_ = effect[0] == kSlotsMarker &&
+                  std::ranges::any_of(SlotEditOf(effect).changes, changes_missing_key);
     return is_unknown_;
   }
   const Command* command = CommandOf(effect);
@@ -109,6 +133,11 @@ raft::Payload MissingKeys::Abandon() {
     state_.keyspace().tier().Restore(name, nullptr);
     if (name.first == storage::kLedgerDatabase) {
       const std::string_view marker[] = {kLedgerMarker, name.second, ""};
+      batch.AddCommand(kMarkerDatabase, marker, state_.wall_ms());
+    } else if (state_.keyspace().IsForeign(name.second)) {
+      const std::string edit =
+          base::EncodeFields(SlotEdit{.changes = {{.database = name.first, .key = name.second}}});
+      const std::string_view marker[] = {kSlotsMarker, edit};
       batch.AddCommand(kMarkerDatabase, marker, state_.wall_ms());
     } else {
       const std::string_view effect[] = {"del", name.second};

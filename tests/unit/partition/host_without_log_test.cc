@@ -125,6 +125,31 @@ TEST_CASE("host: keys that make each other missing are asked for together") {
   CHECK(fixture.host->keyspace().size() == 2);
 }
 
+TEST_CASE("host: a deposed leader keeps its data although a missing key's slot leaves") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  const KeysRequest request = fixture.keys_messages.back().request.value();
+  const std::string edit = base::EncodeFields(
+      SlotEdit{.kind = SlotEdit::Kind::kLeave,
+               .record = {.epoch = 1, .foreign = "0-16383", .tallies = {{.keys = 2}}}});
+  const std::string_view marker[] = {kSlotsMarker, edit};
+  EffectBatch batch;
+  batch.AddCommand(kMarkerDatabase, marker, 0);
+  const raft::Index index = fixture.last().index + 1;
+  raft::Append append{.term = fixture.term(), .prev = fixture.last(), .commit = index};
+  append.entries.push_back({append.term, index, raft::EntryKind::kCommands,
+                            std::make_shared<const std::string>(batch.Take())});
+  const ValuePart part{.key = request.keys[0], .bytes = {'\0', '3'}, .is_last = true};
+  const KeysPiece piece{request.transfer, 0, append.term, index, {part}, true};
+  fixture.host->OnKeysMessage(NodeOf(2), base::EncodeFields(KeysMessage{.piece = piece}));
+  fixture.From(2, append);
+  CHECK_FALSE(fixture.host->replica().rebuilding());
+  CHECK(fixture.host->keyspace().size() == 2);
+  CHECK(fixture.host->keyspace().database(0).foreign().keys == 2);
+}
+
 TEST_CASE("host: a transfer of keys that always breaks off is given up") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
