@@ -1,6 +1,5 @@
 #include "server/partition/execution/missing_keys.h"
 
-#include <algorithm>
 #include <cassert>
 #include <memory>
 #include <optional>
@@ -80,13 +79,15 @@ bool MissingKeys::Omits(int database, std::span<const std::string_view> effect,
     // The marker has the whole record.
     if (effect[0] == kLedgerMarker)
       names_.erase({storage::kLedgerDatabase, std::string(effect[1])});
-    // The other changes of an edit replace their keys.
-    const auto changes_missing_key = [this](const KeyChange& change) {
-      return change.kind == KeyChange::Kind::kEffect &&
-             names_.contains({change.database, change.key});
-    };
-    is_unknown_ = effect[0] == kSlotsMarker &&
-                  std::ranges::any_of(SlotEditOf(effect).changes, changes_missing_key);
+    if (effect[0] != kSlotsMarker) return false;
+    const SlotEdit edit = SlotEditOf(effect);
+    for (const KeyChange& change : edit.changes) {
+      const storage::KeyName name{change.database, change.key};
+      // Only an effect uses the old value. A deleted key has left, and must not be deleted again.
+      if (change.kind == KeyChange::Kind::kEffect && names_.contains(name)) is_unknown_ = true;
+      if (change.kind == KeyChange::Kind::kDelete && state_.keyspace().IsForeign(change.key))
+        names_.erase(name);
+    }
     return is_unknown_;
   }
   const Command* command = CommandOf(effect);
