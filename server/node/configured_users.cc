@@ -105,10 +105,9 @@ FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands) {
 
 bool IsWithin(const acl::User& user, const acl::User& other) {
   const auto is_valid = [&](const std::string& hash) { return other.HasPasswordHash(hash); };
-  const bool logs_in_less =
-      other.no_password() ||
-      (!user.no_password() && std::ranges::all_of(user.PasswordHashes(), is_valid));
-  if (!logs_in_less || (user.enabled() && !other.enabled())) return false;
+  if (!std::ranges::all_of(user.PasswordHashes(), is_valid)) return false;
+  if (user.no_password() && !other.no_password()) return false;
+  if (user.enabled() && !other.enabled()) return false;
   return std::ranges::all_of(user.selectors(), [&](const acl::Selector& inner) {
     return std::ranges::any_of(other.selectors(), [&](const acl::Selector& outer) {
       return AllowsCommandsOf(inner, outer, user.commands()) && AllowsPatternsOf(inner, outer);

@@ -172,16 +172,17 @@ class Statements(Nodes):
 
     def test_a_line_that_is_changed_back_takes_away_what_it_lacks(self) -> None:
         first = ("user reader on >old %R~page:* +@read", "user second on >old", "user spare off >old",
-                 "user writer on >old ~* +@all")
+                 "user writer on >old ~* +@all", "user open on >old")
         self.form(*first)
         self.restart(0, "user reader on >old ~page:* ~job:* &* +@all", "user second on >old >new",
-                     "user spare on >old", "user writer on >old ~* +@read +select|0")
+                     "user spare on >old", "user writer on >old ~* +@read +select|0", "user open on nopass")
         self.expect("second", "old", "new")
         self.expect("spare", "old")
         self.restart(0, *first)
         self.expect("second", "old")
         self.expect("spare")
         for node in self.nodes.servers:
+            self.assertIn("nopass", str(call(node, "ACL", "GETUSER", "open")))
             self.assertEqual(call(node, "ACL", "DRYRUN", "reader", "GET", "page:1"), "OK")
             for user, *command in ("reader", "SET", "page:1", "x"), ("reader", "GET", "job:1"), ("writer", "DEL", "k"):
                 self.assertIn(b"no permissions", call(node, "ACL", "DRYRUN", user, *command))
