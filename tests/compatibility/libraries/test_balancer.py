@@ -82,7 +82,6 @@ class Balancer(case.Case):
 
     @unittest.skipUnless(shutil.which("micromamba"), "micromamba is not installed")
     def test_a_busy_redis_py_without_retries_gets_no_error_from_a_rolling_restart(self) -> None:
-        applications.install_for([BUSY_CLIENT])
         fleet = self.start(*STEADY)
         client = self.enterContext(applications.running(BUSY_CLIENT, self.balance()))
 
@@ -150,5 +149,8 @@ class Balancer(case.Case):
 
 
 if __name__ == "__main__":
+    # The cases run in a network of their own, from which nothing can be downloaded.
     install()
+    if shutil.which("micromamba"):
+        applications.install_for([BUSY_CLIENT])
     case.main()

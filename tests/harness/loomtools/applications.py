@@ -34,7 +34,7 @@ def install_for(files: Iterable[str]) -> None:
         if not shutil.which("micromamba"):
             sys.exit(f"installing {NEWER_PYTHON_PACKAGES[-1]} needs micromamba on PATH")
         prefix = NEWER_PYTHON.parents[1]
-        subprocess.run(["micromamba", "create", "--yes", "--root-prefix", prefix.with_name("cache"),
+        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--root-prefix", prefix.with_name("cache"),
                         "--prefix", prefix, "--override-channels", "--channel", "conda-forge", *NEWER_PYTHON_PACKAGES],
                        stdout=sys.stderr, check=True)
 
