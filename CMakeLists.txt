@@ -47,37 +47,33 @@ loom_library(loom_commands FOLDERS server/commands CUT_BEFORE hashes observing s
 loom_library(loom_families FOLDERS server/families CUT_BEFORE aggregation indexes queries bloom
              LINK loom_commands simdjson::simdjson PkgConfig::RE2 PkgConfig::UTF8PROC
                   PkgConfig::XXHASH ${STEMMER_LIBRARY})
-loom_library(loom_shard FOLDERS server/shard server/memory/shard server/tiering/shard
-             PRECOMPILE server/client/session_context.h LINK loom_client loom_peer)
-loom_library(loom_node FOLDERS server/node server/memory/node server/tiering/node LINK loom_observe loom_transfer)
+loom_library(loom_shard FOLDERS server/shard PRECOMPILE server/client/session_context.h LINK loom_client loom_peer)
+loom_library(loom_node FOLDERS server/node LINK loom_observe loom_transfer)
 loom_library(loom_transfer FOLDERS server/transfer/psync server/transfer/backup LINK loom_shard loom_redis)
-loom_library(loom_observe FOLDERS server/http/server server/observe/metrics server/observe/info
-             LINK loom_shard loom_console)
-loom_library(loom_partition FOLDERS server/partition/execution server/memory/execution
-             PRECOMPILE server/call/call.h LINK loom_notification)
-loom_library(loom_replica FOLDERS server/partition/replica server/memory/replica LINK loom_partition)
-loom_library(loom_client FOLDERS server/client server/memory/client LINK loom_transaction loom_host loom_forwarding)
-loom_library(loom_transaction FOLDERS server/transaction EXCLUDE "/transaction/participant/" LINK loom_commands)
+loom_library(loom_observe FOLDERS server/web server/info LINK loom_shard loom_console)
+loom_library(loom_partition FOLDERS server/partition/execution PRECOMPILE server/call/call.h LINK loom_notification)
+loom_library(loom_replica FOLDERS server/partition/replica LINK loom_partition)
+loom_library(loom_client FOLDERS server/client LINK loom_transaction loom_host loom_forwarding)
+loom_library(loom_transaction FOLDERS server/transaction LINK loom_commands)
 loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$" REPLACEABLE posix_disk
              PRECOMPILE storage/keyspace/keyspace.h
              LINK loom_raft_core loom_failpoints RocksDB::rocksdb-shared PkgConfig::XXHASH
                   PkgConfig::LZ4 PkgConfig::ZSTD ${LZF_LIBRARY} tl::expected)
-loom_library(loom_cluster FOLDERS server/cluster server/memory/cluster
-             EXCLUDE "/cluster/(peer|forwarding)/" LINK loom_api loom_logging)
+loom_library(loom_cluster FOLDERS server/cluster EXCLUDE "/cluster/(peer|forwarding)/" LINK loom_api loom_logging)
 loom_library(loom_redis FOLDERS server/transfer/redis LINK loom_api)
 loom_library(loom_peer FOLDERS server/cluster/peer LINK loom_cluster loom_forwarding loom_io)
-loom_library(loom_host FOLDERS server/partition/host server/tiering/host LINK loom_replica loom_participant)
+loom_library(loom_host FOLDERS server/partition/host LINK loom_replica loom_participant)
 loom_library(loom_api FOLDERS server/api LINK loom_replica loom_scripting)
-loom_library(loom_participant FOLDERS server/transaction/participant LINK loom_partition)
+loom_library(loom_participant FOLDERS server/partition/participant LINK loom_partition)
 loom_library(loom_forwarding FOLDERS server/cluster/forwarding LINK loom_partition)
 loom_library(loom_notification FOLDERS server/partition/notification LINK loom_call loom_raft)
-loom_library(loom_sampling FOLDERS server/observe/sampling LINK loom_call)
+loom_library(loom_sampling FOLDERS server/sampling LINK loom_call)
 loom_library(loom_scripting FOLDERS server/scripting LINK loom_call)
 target_link_libraries(loom_scripting PRIVATE loom_lua)
 loom_library(loom_io FOLDERS server/platform/io REPLACEABLE dns_resolver process_memory spare_memory thread_probe
              LINK loom_logging PkgConfig::UV PkgConfig::CARES PkgConfig::OPENSSL Threads::Threads)
 target_link_libraries(loom_io PRIVATE PkgConfig::URING PkgConfig::CURL)
-loom_library(loom_call FOLDERS server/call server/memory/call server/tiering/call REPLACEABLE ticks LINK loom_acl loom_storage)
+loom_library(loom_call FOLDERS server/call REPLACEABLE ticks LINK loom_acl loom_storage)
 # Log entries name commands and checkpoints name types. FindCommand and FindFamilyType are therefore
 # declared low down, and defined with the families.
 target_link_libraries(loom_storage INTERFACE loom_families)

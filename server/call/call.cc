@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/random.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/notes.h"
-#include "server/memory/call/command_memory.h"
 #include "storage/keyspace/change_count.h"
 #include "storage/types/field_deadlines.h"
 

@@ -1,4 +1,4 @@
-// Shows a sample of one shard's commands and keys to server/observe/sampling. The inline functions
+// Shows a sample of one shard's commands and keys to server/sampling. The inline functions
 // are all that other commands and keys pay for it.
 #pragma once
 

@@ -5,7 +5,7 @@
 
 #include "resp/reply_size.h"
 #include "server/call/errors.h"
-#include "server/observe/sampling/key_sampler.h"
+#include "server/sampling/key_sampler.h"
 
 namespace server {
 namespace {

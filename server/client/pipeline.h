@@ -11,7 +11,7 @@
 
 #include "server/client/dispatcher.h"
 #include "server/client/flow_control.h"
-#include "server/memory/client/request_memory.h"
+#include "server/client/request_memory.h"
 
 namespace server {
 

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "server/client/redirect_loop.h"
+#include "server/client/reply_retry.h"
 #include "server/client/session_status.h"
-#include "server/memory/client/reply_retry.h"
 #include "server/partition/execution/command_batch.h"
 
 namespace server {

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "server/cluster/healing/absent_members.h"
+#include "server/cluster/memory/memory_level.h"
 #include "server/cluster/placement/home_rules.h"
 #include "server/cluster/placement/sizing.h"
-#include "server/memory/cluster/memory_level.h"
 #include "server/platform/logging/logging.h"
 #include "storage/keyspace/database_numbers.h"
 

@@ -9,9 +9,9 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/commands/count_as.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 

@@ -8,8 +8,8 @@
 #include <unordered_set>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/commands/collections.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 

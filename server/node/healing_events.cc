@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "server/memory/shard/data_budget.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"

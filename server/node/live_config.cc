@@ -13,13 +13,13 @@
 #include "base/clock.h"
 #include "resp/writer.h"
 #include "server/call/replies.h"
-#include "server/http/server/http_server.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/node/start_check.h"
 #include "server/platform/io/spare_memory.h"
 #include "server/platform/io/tls_context.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
+#include "server/web/http_server.h"
 
 namespace server {
 namespace {

@@ -7,7 +7,6 @@
 
 #include "base/clock.h"
 #include "base/system_random.h"
-#include "server/http/server/http_server.h"
 #include "server/node/log_pacing.h"
 #include "server/node/master_service.h"
 #include "server/platform/io/process_signals.h"
@@ -16,6 +15,7 @@
 #include "server/platform/logging/logging.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
+#include "server/web/http_server.h"
 
 namespace server {
 

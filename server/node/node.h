@@ -12,13 +12,13 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/memory/node/memory_watch.h"
+#include "server/node/compression_watch.h"
+#include "server/node/memory_watch.h"
 #include "server/node/shard_reports.h"
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
 #include "server/node/takeover.h"
-#include "server/tiering/node/compression_watch.h"
-#include "server/tiering/node/tier_watch.h"
+#include "server/node/tier_watch.h"
 
 namespace server {
 

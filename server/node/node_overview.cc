@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "server/call/access.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/node/shared_settings.h"
 #include "server/platform/config/setting_table.h"
 #include "server/platform/config/version.h"
 #include "server/platform/io/process_memory.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"

@@ -9,10 +9,10 @@
 
 #include "server/commands/overview/overview_api.h"
 #include "server/commands/overview/timeline.h"
+#include "server/info/probes.h"
+#include "server/info/stats_sampler.h"
 #include "server/node/pending_tasks.h"
 #include "server/node/rebalancing.h"
-#include "server/observe/info/probes.h"
-#include "server/observe/info/stats_sampler.h"
 
 namespace server {
 

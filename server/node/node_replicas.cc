@@ -6,12 +6,12 @@
 
 #include "base/system_random.h"
 #include "server/cluster/peer/send_queue.h"
-#include "server/memory/shard/data_budget.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"
 #include "storage/checkpoint/counted_reader.h"
+#include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/temporary_file.h"
-#include "storage/tier/checkpoint/tiered_store.h"
 
 namespace server {
 namespace {

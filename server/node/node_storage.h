@@ -11,9 +11,9 @@
 
 #include "server/node/growth.h"
 #include "server/shard/shard_group.h"
+#include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/data_directory.h"
 #include "storage/disk/file.h"
-#include "storage/tier/checkpoint/tiered_store.h"
 #include "storage/wal/shared_log.h"
 
 namespace server {

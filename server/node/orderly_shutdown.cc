@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "server/commands/session/moving_notice.h"
-#include "server/memory/replica/memory_shortage.h"
+#include "server/partition/replica/memory_shortage.h"
 #include "server/platform/io/service_manager.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/replicas/leadership.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/random.h"
-#include "server/memory/shard/data_budget.h"
-#include "server/observe/info/probes.h"
+#include "server/info/probes.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

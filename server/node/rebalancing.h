@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "server/info/node_status.h"
 #include "server/node/membership.h"
-#include "server/observe/info/node_status.h"
 
 namespace server {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "server/observe/info/node_status.h"
+#include "server/info/node_status.h"
 #include "server/platform/config/settings.h"
 #include "server/transfer/backup/checkpoint_set.h"
 #include "server/transfer/redis/rdb_export.h"

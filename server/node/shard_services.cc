@@ -6,7 +6,7 @@
 
 #include "server/call/replies.h"
 #include "server/commands/scripts.h"
-#include "server/observe/info/shard_info.h"
+#include "server/info/shard_info.h"
 #include "server/platform/io/process_memory.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/gather_reports.h"

@@ -11,13 +11,13 @@
 
 #include "server/api/node_apis.h"
 #include "server/api/services.h"
+#include "server/info/info.h"
 #include "server/node/live_config.h"
 #include "server/node/log_start.h"
 #include "server/node/node_overview.h"
 #include "server/node/node_users.h"
 #include "server/node/rebalancing.h"
 #include "server/node/redis_replication.h"
-#include "server/observe/info/info.h"
 #include "server/shard/shard.h"
 #include "server/shard/shard_group.h"
 

@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "server/observe/info/probes.h"
+#include "server/info/probes.h"
 #include "server/platform/config/settings.h"
 
 namespace server {

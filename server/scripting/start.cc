@@ -3,8 +3,8 @@
 #include "discovery/slots.h"
 #include "server/call/call.h"
 #include "server/call/command.h"
+#include "server/call/command_memory.h"
 #include "server/call/numbers.h"
-#include "server/memory/call/command_memory.h"
 #include "server/scripting/shebang.h"
 
 namespace server::scripting {

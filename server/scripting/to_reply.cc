@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/large_string.h"
-#include "server/memory/call/command_memory.h"
+#include "server/call/command_memory.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
 

@@ -10,15 +10,15 @@
 #include <string>
 #include <vector>
 
-#include "server/memory/shard/access_hints.h"
-#include "server/memory/shard/defrag_cycle.h"
-#include "server/memory/shard/memory_limit.h"
 #include "server/partition/host/host_table.h"
+#include "server/shard/memory/access_hints.h"
+#include "server/shard/memory/defrag_cycle.h"
+#include "server/shard/memory/memory_limit.h"
 #include "server/shard/migration_client.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/tiering/compression.h"
+#include "server/shard/tiering/tiering.h"
 #include "server/shard/upkeep_cycle.h"
-#include "server/tiering/shard/compression.h"
-#include "server/tiering/shard/tiering.h"
 
 namespace server {
 

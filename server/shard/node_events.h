@@ -7,9 +7,9 @@
 #include <string>
 
 #include "server/api/services.h"
+#include "server/cluster/memory/memory_shares.h"
 #include "server/cluster/peer/peer_events.h"
 #include "server/cluster/placement/measures.h"
-#include "server/memory/cluster/memory_shares.h"
 #include "server/partition/replica/stranded.h"
 
 namespace server {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "server/call/peer_commands.h"
-#include "server/memory/shard/data_budget.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -6,7 +6,7 @@
 #include "base/system_random.h"
 #include "server/cluster/peer/stand_in.h"
 #include "server/commands/cluster/cluster_view.h"
-#include "server/memory/shard/memory_limit.h"
+#include "server/shard/memory/memory_limit.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "storage/keyspace/slot_index.h"

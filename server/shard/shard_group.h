@@ -22,11 +22,11 @@
 #include "server/client/shard_stats.h"
 #include "server/cluster/peer/busy_marks.h"
 #include "server/cluster/peer/peer_pulses.h"
-#include "server/memory/shard/memory_board.h"
-#include "server/memory/shard/node_memory.h"
 #include "server/partition/replica/node_limits.h"
 #include "server/platform/io/worker.h"
 #include "server/shard/clients/message_order.h"
+#include "server/shard/memory/memory_board.h"
+#include "server/shard/memory/node_memory.h"
 #include "server/shard/node_events.h"
 #include "storage/keyspace/keyspace.h"
 

@@ -18,7 +18,7 @@
 #include "server/shard/background_scheduler.h"
 #include "server/shard/instruments.h"
 #include "server/shard/shard_group.h"
-#include "server/tiering/shard/shard_readers.h"
+#include "server/shard/tiering/shard_readers.h"
 #include "storage/keyspace/access_clock.h"
 #include "storage/keyspace/hit_density.h"
 

@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "server/api/upkeep.h"
 #include "server/call/family.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/memory/data_budget.h"
 
 namespace server {
 namespace {

@@ -5,8 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/keyspace/value_reference.h"
 #include "storage/types/element_buffer.h"
 
 namespace storage {

@@ -18,7 +18,7 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/preserved_rows.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace storage {
 

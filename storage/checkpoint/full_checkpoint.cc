@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
-#include "storage/tier/checkpoint/placing_writer.h"
+#include "storage/checkpoint/tiering/placing_writer.h"
 
 namespace storage {
 namespace {

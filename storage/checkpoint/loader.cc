@@ -3,10 +3,10 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/tiering/value_reference.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/keyspace/value_reference.h"
-#include "storage/tier/keyspace/value_tier.h"
 
 namespace storage {
 namespace {

@@ -4,7 +4,7 @@
 #include <cassert>
 #include <functional>
 
-#include "storage/tier/keyspace/value_reference.h"
+#include "storage/keyspace/tiering/value_reference.h"
 
 namespace storage {
 

@@ -5,9 +5,9 @@
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/slot_index.h"
 #include "storage/keyspace/string_buffer.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
-#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/hash.h"
 
 namespace storage {

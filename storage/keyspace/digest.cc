@@ -12,9 +12,9 @@
 
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/note.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_parser.h"
 #include "storage/keyspace/value_pins.h"
-#include "storage/tier/keyspace/value_tier.h"
 #include "storage/types/bytes_view.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"

@@ -19,7 +19,7 @@
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace storage {
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <utility>
 
-#include "storage/tier/keyspace/value_reference.h"
+#include "storage/keyspace/tiering/value_reference.h"
 
 namespace storage {
 namespace {

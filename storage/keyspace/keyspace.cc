@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
-#include "storage/tier/keyspace/compressor.h"
 
 namespace storage {
 

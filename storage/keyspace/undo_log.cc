@@ -7,8 +7,8 @@
 
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/string_buffer.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/value_pins.h"
-#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/collections.h"
 #include "storage/types/family_value.h"
 #include "storage/types/stream.h"

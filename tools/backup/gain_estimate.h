@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/tier/keyspace/dictionaries.h"
+#include "storage/keyspace/tiering/dictionaries.h"
 
 namespace backup {
 

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/cluster/memory/memory_shares.h"
 #include "server/commands/acl_catalogue.h"
-#include "server/memory/cluster/memory_shares.h"
 #include "server/platform/acl/users.h"
 #include "server/platform/config/config.h"
 #include "server/scripting/functions.h"
@@ -32,7 +32,7 @@ uint64_t FirstNumber(const std::string& text) {
   return at == std::string::npos ? 0 : std::strtoull(text.c_str() + at, nullptr, 10);
 }
 
-// See ClientBudget in server/memory/shard/data_budget.h.
+// See ClientBudget in server/shard/memory/data_budget.h.
 uint64_t ClientBytesMax(const client::Reply& settings, const client::Reply& memory) {
   client::Info info = client::ParseInfo(memory.text);
   const std::string& clients = settings.Get("maxmemory-clients").text;

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/payload.h"
-#include "storage/tier/keyspace/value_reference.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/copier/staged_restore.h"

@@ -7,10 +7,10 @@
 #include <algorithm>
 #include <filesystem>
 
+#include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/tolerant_file.h"
 #include "storage/keyspace/keyspace_state.h"
-#include "storage/tier/checkpoint/tiered_store.h"
-#include "storage/tier/keyspace/value_reference.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/wal/shared_log_recovery.h"
 #include "storage/wal/shared_log_segment.h"
 #include "storage/wal/tail_mark.h"

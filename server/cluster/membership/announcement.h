@@ -28,8 +28,8 @@
 #include "server/api/topology.h"
 #include "server/call/features.h"
 #include "server/cluster/healing/healing_state.h"
+#include "server/cluster/memory/memory_shares.h"
 #include "server/cluster/placement/measures.h"
-#include "server/memory/cluster/memory_shares.h"
 #include "server/partition/replica/replica_id.h"
 #include "server/partition/replica/stranded.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/memory/cluster/memory_plan.h"
+#include "server/cluster/memory/memory_plan.h"
 
 namespace server {
 

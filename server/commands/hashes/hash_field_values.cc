@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/hashes/hash_fields.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/family.h"
 #include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/own_log.h"
-#include "server/memory/call/command_memory.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"

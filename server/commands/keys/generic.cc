@@ -7,11 +7,11 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
 #include "server/commands/type_name.h"
-#include "server/memory/call/command_memory.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/value_builder.h"
 

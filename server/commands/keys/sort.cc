@@ -11,15 +11,15 @@
 
 #include "server/call/access.h"
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/call/command.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/hashes/hash_fields.h"
-#include "server/memory/call/command_memory.h"
-#include "server/tiering/call/cold_values.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server::commands {
 namespace {

@@ -9,7 +9,7 @@
 #include "server/call/replies.h"
 #include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/observations.h"
-#include "server/observe/sampling/key_sampler.h"
+#include "server/sampling/key_sampler.h"
 
 namespace server {
 namespace {

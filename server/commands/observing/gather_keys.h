@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "server/api/services.h"
-#include "server/observe/sampling/key_report.h"
+#include "server/sampling/key_report.h"
 
 namespace server {
 

@@ -10,7 +10,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
-#include "storage/tier/keyspace/dictionaries.h"
+#include "storage/keyspace/tiering/dictionaries.h"
 
 namespace server::commands {
 namespace {

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/random_sample.h"
 #include "server/commands/scan_options.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 #include "server/commands/sorted_sets/store_scored.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/call/call.h"
-#include "server/memory/call/command_memory.h"
+#include "server/call/command_memory.h"
 
 namespace server::commands {
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/commands/streams/stream_groups.h"
-#include "server/memory/call/command_memory.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
@@ -10,7 +11,6 @@
 #include "server/commands/streams/stream_ids.h"
 #include "server/commands/streams/stream_replies.h"
 #include "server/commands/streams/streams.h"
-#include "server/memory/call/command_memory.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {

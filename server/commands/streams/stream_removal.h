@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "server/call/call.h"
-#include "server/memory/call/command_memory.h"
+#include "server/call/command_memory.h"
 #include "storage/types/stream.h"
 
 namespace server::commands {

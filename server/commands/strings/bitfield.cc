@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
 #include "server/commands/strings/bitmaps.h"
 #include "server/commands/strings/bits.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/bitmaps.h"
 #include "server/commands/strings/kernels.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

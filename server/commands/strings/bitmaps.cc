@@ -4,11 +4,11 @@
 #include <algorithm>
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/strings/bits.h"
 #include "server/commands/strings/strings.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

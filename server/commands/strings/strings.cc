@@ -3,12 +3,12 @@
 #include "server/commands/strings/strings.h"
 
 #include "server/call/call.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/count_as.h"
 #include "server/commands/expire_time.h"
 #include "server/commands/strings/string_conditions.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::commands {
 namespace {

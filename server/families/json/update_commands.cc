@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <utility>
 
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/families/json/family.h"
 #include "server/families/json/target.h"
-#include "server/memory/call/command_memory.h"
 
 namespace server::json {
 namespace {

@@ -18,7 +18,7 @@
 #include "server/families/search/indexes/key_table.h"
 #include "server/families/search/parsed_catalog.h"
 #include "storage/keyspace/keyspace.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server::search {
 

@@ -7,6 +7,7 @@
 
 #include "base/field_codec.h"
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/call/errors.h"
 #include "server/families/search/family.h"
 #include "server/families/search/indexes/key_filter.h"
@@ -14,8 +15,7 @@
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/platform/acl/user.h"
-#include "server/tiering/call/cold_values.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server::search {
 namespace {

@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "server/call/command.h"
-#include "server/memory/execution/eviction.h"
 #include "server/partition/execution/gates.h"
+#include "server/partition/execution/memory/eviction.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
 

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "raft/core/types.h"
-#include "server/memory/execution/memory_wait.h"
+#include "server/partition/execution/memory/memory_wait.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
 #include "storage/keyspace/digest_walk.h"

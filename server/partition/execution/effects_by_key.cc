@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/split_move.h"
-#include "server/tiering/call/cold_values.h"
 #include "storage/keyspace/note.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"

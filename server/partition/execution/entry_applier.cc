@@ -7,17 +7,17 @@
 #include <vector>
 
 #include "resp/split_args.h"
+#include "server/call/cold_values.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/split_move.h"
-#include "server/tiering/call/cold_values.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
-#include "storage/tier/keyspace/compressor.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/memory/execution/replay_eviction.h"
 #include "server/partition/execution/digest_task.h"
 #include "server/partition/execution/gates.h"
+#include "server/partition/execution/memory/replay_eviction.h"
 #include "server/partition/execution/missing_keys.h"
 #include "server/partition/execution/omissions.h"
 #include "server/partition/execution/partition_owner.h"

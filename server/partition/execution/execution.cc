@@ -6,18 +6,18 @@
 #include <unordered_set>
 
 #include "discovery/partition_map.h"
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/numbers.h"
 #include "server/call/ticks.h"
-#include "server/memory/call/command_memory.h"
 #include "server/partition/execution/effects_by_key.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
 #include "storage/keyspace/change_count.h"
-#include "storage/tier/keyspace/compressor.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 namespace {

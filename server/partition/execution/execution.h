@@ -9,15 +9,15 @@
 #include <string_view>
 #include <utility>
 
-#include "server/memory/execution/growth_meter.h"
-#include "server/memory/execution/write_meter.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/admission_control.h"
 #include "server/partition/execution/command_services.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/memory/growth_meter.h"
+#include "server/partition/execution/memory/write_meter.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/request.h"
-#include "server/tiering/call/cold_values.h"
 
 namespace server {
 

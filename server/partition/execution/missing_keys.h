@@ -11,9 +11,9 @@
 
 #include "base/memory_budget.h"
 #include "raft/core/types.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/partition_state.h"
-#include "server/tiering/call/cold_values.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

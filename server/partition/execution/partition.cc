@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/partition/execution/savepoint.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/undo_log.h"
-#include "storage/tier/keyspace/compressor.h"
 
 namespace server {
 namespace {

@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "server/memory/execution/eviction.h"
 #include "server/partition/execution/active_expiry.h"
 #include "server/partition/execution/admission_control.h"
 #include "server/partition/execution/digest_task.h"
@@ -20,6 +19,7 @@
 #include "server/partition/execution/execution.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/memory/eviction.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/execution/receipts.h"

@@ -14,7 +14,7 @@
 #include "server/partition/execution/replica_count.h"
 #include "server/partition/execution/savepoint.h"
 #include "server/partition/execution/step_runner.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 namespace {

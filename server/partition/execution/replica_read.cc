@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "server/call/cold_values.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
-#include "server/tiering/call/cold_values.h"
 
 namespace server {
 namespace {

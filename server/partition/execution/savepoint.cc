@@ -5,7 +5,7 @@
 #include "server/call/key_positions.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/partition.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

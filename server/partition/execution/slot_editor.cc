@@ -7,8 +7,8 @@
 #include "base/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/staged_value.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
 

@@ -6,11 +6,11 @@
 #include <string_view>
 
 #include "base/function_ref.h"
+#include "server/call/cold_values.h"
 #include "server/partition/execution/gates.h"
 #include "server/partition/execution/key_notifier.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/execution/watches.h"
-#include "server/tiering/call/cold_values.h"
 
 namespace server {
 

@@ -10,10 +10,10 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
-#include "server/memory/execution/write_meter.h"
 #include "server/partition/execution/errors.h"
+#include "server/partition/execution/memory/write_meter.h"
 #include "server/partition/execution/savepoint.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 namespace {

@@ -8,7 +8,7 @@
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
-#include "server/transaction/participant/lock_queue.h"
+#include "server/partition/participant/lock_queue.h"
 
 namespace server {
 namespace {

@@ -8,14 +8,14 @@
 #include "server/call/errors.h"
 #include "server/call/lease_read.h"
 #include "server/call/peer_commands.h"
-#include "server/memory/replica/memory_shortage.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
-#include "storage/tier/keyspace/compressor.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "server/partition/replica/memory_shortage.h"
+#include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 namespace {

@@ -6,16 +6,16 @@
 #include <deque>
 #include <vector>
 
+#include "server/call/cold_values.h"
 #include "server/partition/execution/deferred.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/blocked_calls.h"
 #include "server/partition/host/gated_replies.h"
+#include "server/partition/host/tiering/awaited_values.h"
+#include "server/partition/participant/lock_queue.h"
+#include "server/partition/participant/participant.h"
 #include "server/partition/replica/host_options.h"
 #include "server/partition/replica/host_owner.h"
-#include "server/tiering/call/cold_values.h"
-#include "server/tiering/host/awaited_values.h"
-#include "server/transaction/participant/lock_queue.h"
-#include "server/transaction/participant/participant.h"
 
 namespace server {
 

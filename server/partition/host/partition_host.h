@@ -17,6 +17,7 @@
 #include "server/partition/host/key_transfer/key_sender.h"
 #include "server/partition/host/raft_driver.h"
 #include "server/partition/host/slot_moves/slot_keeper.h"
+#include "server/partition/host/tiering/replica_tier.h"
 #include "server/partition/replica/checkpoint_loader.h"
 #include "server/partition/replica/checkpoint_schedule.h"
 #include "server/partition/replica/group_membership.h"
@@ -28,7 +29,6 @@
 #include "server/partition/replica/replica_recovery.h"
 #include "server/partition/replica/snapshots.h"
 #include "server/partition/replica/verifier.h"
-#include "server/tiering/host/replica_tier.h"
 
 namespace server {
 

@@ -11,13 +11,13 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/deferred_commands.h"
 #include "server/partition/host/key_transfer/key_restorer.h"
+#include "server/partition/host/tiering/apply_pace.h"
+#include "server/partition/host/tiering/replica_tier.h"
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/log_retention.h"
 #include "server/partition/replica/replica_recovery.h"
 #include "server/partition/replica/snapshots.h"
-#include "server/tiering/host/apply_pace.h"
-#include "server/tiering/host/replica_tier.h"
 
 namespace server {
 

@@ -5,10 +5,10 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/counted_reader.h"
+#include "storage/checkpoint/tiering/spill.h"
+#include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/failpoint.h"
-#include "storage/tier/checkpoint/spill.h"
-#include "storage/tier/checkpoint/tiered_store.h"
-#include "storage/tier/keyspace/compressor.h"
+#include "storage/keyspace/tiering/compressor.h"
 
 namespace server {
 namespace {

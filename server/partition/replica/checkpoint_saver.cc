@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "server/memory/execution/memory_wait.h"
+#include "server/partition/execution/memory/memory_wait.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/node_limits.h"
-#include "storage/tier/checkpoint/placing_writer.h"
+#include "storage/checkpoint/tiering/placing_writer.h"
 
 namespace server {
 namespace {

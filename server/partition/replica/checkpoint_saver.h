@@ -13,7 +13,7 @@
 #include "server/partition/replica/executor.h"
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/checkpoint_store.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

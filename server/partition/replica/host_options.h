@@ -10,7 +10,7 @@
 #include "server/partition/replica/executor.h"
 #include "server/partition/replica/host_owner.h"
 #include "server/partition/replica/node_limits.h"
-#include "server/tiering/replica/value_readers.h"
+#include "server/partition/replica/value_readers.h"
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/eviction.h"
 #include "storage/wal/shared_log.h"

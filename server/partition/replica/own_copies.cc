@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "storage/checkpoint/tiering/spill.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_parser.h"
-#include "storage/tier/checkpoint/spill.h"
-#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
 namespace {

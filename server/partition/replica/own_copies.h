@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "server/partition/replica/snapshot_rows.h"
+#include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/keyspace/keyspace.h"
-#include "storage/tier/checkpoint/tiered_store.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

@@ -3,12 +3,12 @@
 
 #include <functional>
 
-#include "server/memory/replica/memory_shortage.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/replica/checkpoint_loader.h"
 #include "server/partition/replica/checkpoint_saver.h"
 #include "server/partition/replica/host_options.h"
 #include "server/partition/replica/host_owner.h"
+#include "server/partition/replica/memory_shortage.h"
 #include "server/partition/replica/partition_log.h"
 #include "server/partition/replica/snapshots.h"
 

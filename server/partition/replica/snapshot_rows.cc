@@ -4,7 +4,7 @@
 
 #include "base/little_endian.h"
 #include "storage/keyspace/database_numbers.h"
-#include "storage/tier/keyspace/value_reference.h"
+#include "storage/keyspace/tiering/value_reference.h"
 
 namespace server {
 namespace {

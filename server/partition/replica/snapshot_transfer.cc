@@ -7,7 +7,7 @@
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/replica/own_copies.h"
 #include "storage/checkpoint/counted_reader.h"
-#include "storage/tier/checkpoint/tiered_store.h"
+#include "storage/checkpoint/tiering/tiered_store.h"
 
 namespace server {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "raft/core/quorum.h"
-#include "server/memory/replica/memory_shortage.h"
+#include "server/partition/replica/memory_shortage.h"
 #include "server/partition/replica/replica_id.h"
 
 namespace server {

@@ -8,10 +8,10 @@
 #include "base/field_codec.h"
 #include "server/client/pushes.h"
 #include "server/commands/roles/sentinel_events.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/platform/config/glob.h"
 #include "server/platform/config/notify_events.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

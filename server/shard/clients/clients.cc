@@ -13,8 +13,8 @@
 #include "server/client/pushes.h"
 #include "server/commands/observing/secrets.h"
 #include "server/commands/session/moving_notice.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/memory/shard/data_budget.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/memory/cluster/memory_shares.h"
-#include "server/memory/shard/data_budget.h"
+#include "server/cluster/memory/memory_shares.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/transaction/coordinator/coordinator.h"
 
 namespace server {

@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include "server/api/healing_status.h"
-#include "server/memory/shard/data_budget.h"
 #include "server/platform/config/notify_events.h"
+#include "server/shard/memory/data_budget.h"
 
 namespace server {
 namespace {

@@ -4,11 +4,11 @@
 
 #include "base/clock.h"
 #include "server/call/replies.h"
-#include "server/memory/shard/memory_limit.h"
-#include "server/memory/shard/replica_room.h"
-#include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/refusals.h"
 #include "server/platform/logging/logging.h"
+#include "server/sampling/key_sampler.h"
+#include "server/shard/memory/memory_limit.h"
+#include "server/shard/memory/replica_room.h"
 #include "server/shard/shard.h"
 #include "storage/disk/file.h"
 

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/field_codec.h"
-#include "server/memory/shard/data_budget.h"
-#include "server/memory/shard/defrag_schedule.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/memory/data_budget.h"
+#include "server/shard/memory/defrag_schedule.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "server/shard/shard.h"

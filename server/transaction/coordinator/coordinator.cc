@@ -5,8 +5,8 @@
 
 #include "base/ascii.h"
 #include "server/call/key_positions.h"
-#include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/errors.h"
+#include "server/sampling/key_sampler.h"
 #include "server/scripting/library.h"
 
 namespace server {

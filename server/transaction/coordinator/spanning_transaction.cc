@@ -8,7 +8,7 @@
 #include "server/call/errors.h"
 #include "server/call/features.h"
 #include "server/call/replies.h"
-#include "server/observe/sampling/key_sampler.h"
+#include "server/sampling/key_sampler.h"
 #include "server/transaction/coordinator/commit_choice.h"
 #include "storage/disk/failpoint.h"
 

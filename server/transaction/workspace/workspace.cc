@@ -4,11 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "server/call/command_memory.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
-#include "server/memory/call/command_memory.h"
-#include "server/observe/sampling/key_sampler.h"
 #include "server/partition/execution/effect_batch.h"
+#include "server/sampling/key_sampler.h"
 
 namespace server {
 namespace {

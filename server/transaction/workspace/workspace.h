@@ -14,11 +14,11 @@
 #include <string_view>
 #include <vector>
 
+#include "server/call/attempt_budget.h"
 #include "server/call/errors.h"
-#include "server/memory/call/attempt_budget.h"
-#include "server/observe/sampling/held_uses.h"
 #include "server/partition/execution/held_counts.h"
 #include "server/partition/execution/held_messages.h"
+#include "server/sampling/held_uses.h"
 #include "server/transaction/workspace/effect_splitter.h"
 #include "server/transaction/workspace/key_fetcher.h"
 #include "server/transaction/workspace/paged_scan.h"

@@ -5,11 +5,11 @@
 
 #include "base/system_random.h"
 #include "server/platform/logging/logging.h"
-#include "server/tiering/shard/compression.h"
+#include "server/shard/tiering/compression.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
-#include "storage/tier/checkpoint/spill.h"
-#include "storage/tier/keyspace/compressor.h"
+#include "storage/checkpoint/tiering/spill.h"
+#include "storage/keyspace/tiering/compressor.h"
 
 namespace server {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
-#include "server/tiering/call/cold_values.h"
+#include "server/call/cold_values.h"
 #include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/replay_budget.h"
 

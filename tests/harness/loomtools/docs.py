@@ -37,7 +37,7 @@ class Manual:
                           self._read("server/commands/docs/*_docs.cc", "server/families/**/*.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}
         self.containers = {name.split()[0] for name in self.commands if " " in name}
-        metrics = self._read("server/observe/metrics/http_metrics*.cc", "server/observe/info/memory_use.cc")
+        metrics = self._read("server/web/metrics/http_metrics*.cc", "server/info/memory_use.cc")
         self.metrics = set(re.findall(r'"([a-z_]+)"', metrics))
         # Adjacent string literals are joined, as the compiler does.
         self.product = re.sub(r'"\s+"', "", self._read("server/**/*", "storage/**/*", "raft/**/*", "discovery/*"))

@@ -31,7 +31,7 @@ EXCEPTIONS = {
     "server/call/ticks": ("clocks", "reads the CPU's counter; the simulator replaces the file"),
     "server/main": ("files", "enters the working directory before there is a node"),
     "server/node/start_check": ("files", "--check-config examines the real machine"),
-    "server/observe/info/info_sections": ("files", "INFO shows the path of the executable"),
+    "server/info/info_sections": ("files", "INFO shows the path of the executable"),
     "storage/checkpoint/checkpoint_store": ("files", "RocksDB's files"),
     "storage/checkpoint/checkpoint_store_database": ("files", "RocksDB's files"),
     "storage/checkpoint/sst_files": ("files", "RocksDB's files"),

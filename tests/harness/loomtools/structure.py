@@ -27,35 +27,32 @@ DEPENDENCIES = {
     "server/platform/io": "server/platform/logging",
     "server/call": "server/platform/acl storage/rdb",
     "server/scripting": "server/call",
-    "server/observe/sampling": "server/call",
+    "server/sampling": "server/call",
     "server/partition/notification": "server/call raft",
     "server/partition/execution": "server/partition/notification storage/checkpoint",
-    "server/transaction/participant": "server/partition/execution",
+    "server/partition/participant": "server/partition/execution",
     "server/cluster/forwarding": "server/partition/execution",
     "server/partition/replica": "server/partition/execution",
-    "server/partition/host": "server/partition/replica server/transaction/participant",
+    "server/partition/host": "server/partition/replica server/partition/participant",
     "server/api": "server/partition/replica server/scripting",
-    "server/commands": "server/api server/observe/sampling server/http/protocol",
+    "server/commands": "server/api server/sampling server/http/protocol",
     "server/families": "server/commands",
     "server/cluster": "server/api server/platform/logging",
     "server/transaction": "server/commands",
     "server/client": "server/transaction server/partition/host server/cluster/forwarding",
     "server/cluster/peer": "server/cluster server/cluster/forwarding server/platform/io",
     "server/shard": "server/client server/cluster/peer",
-    "server/observe/info": "server/shard",
-    "server/http/server": "server/observe/info server/http/console",
-    "server/observe/metrics": "server/http/server",
+    "server/info": "server/shard",
+    "server/web": "server/info server/http/console",
     "server/transfer/redis": "server/families",
     "server/transfer": "server/shard server/transfer/redis",
-    "server/node": "server/observe/metrics server/transfer",
+    "server/node": "server/web server/transfer",
     "server": "server/node",
 }
-# These features reach through many layers. Each of their subfolders belongs to the row that ends with its name.
-HOMES = ("server/memory", "server/tiering", "storage/tier")
 # The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
 NOT_ENGINE = ("server/commands/", "server/families/", "server/platform/config/")
 # Replies arrive here as bytes: from another process, or as the text of the control group's errors.
-REPLY_EDGES = ("server/http/", "server/node/join_request.cc", "server/transfer/redis/master_handshake.cc",
+REPLY_EDGES = ("server/http/", "server/web/", "server/node/join_request.cc", "server/transfer/redis/master_handshake.cc",
                "server/partition/execution/outcome.", "server/cluster/forwarding/call_codec.cc",
                "server/shard/peers/call_sender.cc", "server/commands/session/session_client_list.cc",
                "server/client/session_commands.cc")
@@ -63,9 +60,6 @@ REPLY_EDGES = ("server/http/", "server/node/join_request.cc", "server/transfer/r
 
 def folder_of(path: str) -> str | None:
     """The most specific row of DEPENDENCIES; None for tests and tools."""
-    home, _, layer = path.rpartition("/")[0].rpartition("/")
-    if home in HOMES:
-        return next(folder for folder in DEPENDENCIES if folder.endswith("/" + layer))
     folders = [folder for folder in DEPENDENCIES if path.startswith(folder + "/")]
     return max(folders, key=len) if folders else None
 

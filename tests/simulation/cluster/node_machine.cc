@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "server/memory/shard/reserved_memory.h"
 #include "server/node/node.h"
+#include "server/shard/memory/reserved_memory.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "server/shard/shard_group.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/keyspace/value_tier.h"
 
 namespace sim {
 

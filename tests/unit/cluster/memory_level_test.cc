@@ -1,4 +1,4 @@
-#include "server/memory/cluster/memory_level.h"
+#include "server/cluster/memory/memory_level.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "server/memory/cluster/memory_plan.h"
+#include "server/cluster/memory/memory_plan.h"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "server/tiering/node/tier_watch.h"
+#include "server/node/tier_watch.h"
 
 namespace server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/tiering/host/apply_pace.h"
+#include "server/partition/host/tiering/apply_pace.h"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "server/memory/execution/memory_wait.h"
+#include "server/partition/execution/memory/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/transaction_messages.h"
-#include "storage/tier/keyspace/compressor.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/unit/fixed_budget.h"

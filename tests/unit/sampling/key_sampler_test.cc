@@ -1,4 +1,4 @@
-#include "server/observe/sampling/key_sampler.h"
+#include "server/sampling/key_sampler.h"
 
 #include <doctest/doctest.h>
 

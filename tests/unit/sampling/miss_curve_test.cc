@@ -1,4 +1,4 @@
-#include "server/observe/sampling/miss_curve.h"
+#include "server/sampling/miss_curve.h"
 
 #include <doctest/doctest.h>
 

@@ -1,12 +1,12 @@
-#include "server/memory/shard/process_budget.h"
+#include "server/shard/memory/process_budget.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <utility>
 
-#include "server/memory/shard/data_budget.h"
-#include "server/memory/shard/defrag_schedule.h"
+#include "server/shard/memory/data_budget.h"
+#include "server/shard/memory/defrag_schedule.h"
 
 namespace server {
 namespace {

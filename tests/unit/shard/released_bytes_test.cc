@@ -6,7 +6,7 @@
 #include "server/api/ask_peers.h"
 #include "server/cluster/relay.h"
 #include "server/commands/overview/overview_api.h"
-#include "server/observe/sampling/key_report.h"
+#include "server/sampling/key_report.h"
 #include "server/shard/replicas/sync_requests.h"
 #include "server/transfer/backup/export_messages.h"
 

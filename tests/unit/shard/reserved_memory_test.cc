@@ -1,10 +1,10 @@
-#include "server/memory/shard/reserved_memory.h"
+#include "server/shard/memory/reserved_memory.h"
 
 #include <doctest/doctest.h>
 
 #include <deque>
 
-#include "server/memory/shard/process_budget.h"
+#include "server/shard/memory/process_budget.h"
 
 namespace server {
 namespace {

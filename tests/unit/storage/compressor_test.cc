@@ -1,11 +1,11 @@
-#include "storage/tier/keyspace/compressor.h"
+#include "storage/keyspace/tiering/compressor.h"
 
 #include <doctest/doctest.h>
 
 #include <random>
 #include <string>
 
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/types/hash.h"
 #include "storage/types/list.h"
 

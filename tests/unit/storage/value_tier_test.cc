@@ -1,4 +1,4 @@
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 #include <doctest/doctest.h>
 
@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "storage/checkpoint/tiering/placing_writer.h"
+#include "storage/checkpoint/tiering/spill.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
 #include "storage/keyspace/note.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/undo_log.h"
-#include "storage/tier/checkpoint/placing_writer.h"
-#include "storage/tier/checkpoint/spill.h"
-#include "storage/tier/keyspace/compressor.h"
 #include "storage/types/collections.h"
 #include "tests/harness/seed.h"
 #include "tests/simulation/memory_store.h"

@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "server/call/replies.h"
-#include "server/transaction/participant/lock_queue.h"
+#include "server/partition/participant/lock_queue.h"
 #include "tests/unit/transaction/calls.h"
 #include "tests/unit/transaction/held_batches.h"
 

@@ -1,7 +1,7 @@
 // Claims, LockTable and LockQueue.
 #include <doctest/doctest.h>
 
-#include "server/transaction/participant/lock_queue.h"
+#include "server/partition/participant/lock_queue.h"
 #include "tests/simulation/random.h"
 #include "tests/unit/transaction/calls.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
-#include "server/tiering/host/wanted_keys.h"
+#include "server/partition/host/tiering/wanted_keys.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
 

@@ -12,7 +12,7 @@
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/key_transfer/key_messages.h"
 #include "storage/keyspace/frozen_value.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

@@ -1,9 +1,9 @@
 #include "server/partition/host/slot_moves/slot_copier.h"
 
 #include "server/call/key_positions.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/tier/keyspace/value_reference.h"
 
 namespace server {
 

@@ -23,7 +23,7 @@
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/host/slot_moves/key_walk.h"
 #include "storage/keyspace/frozen_value.h"
-#include "storage/tier/keyspace/value_tier.h"
+#include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
 

@@ -1,0 +1,89 @@
+// Gives each kind of value in a keyspace one dictionary, and replaces it when the data has changed
+// (docs/internals/compression.md). A kind is a type with a frequent prefix, or with all others. A
+// prefix for which no dictionary pays shares that of the others.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/tiering/even_walk.h"
+#include "storage/tier/training.h"
+
+namespace storage {
+
+// Whether the value would return unchanged, and quickly enough.
+bool SurvivesCompression(const ItemHead& item);
+// Whether it is also worth a try: by its size, and for a string by a glance at it.
+bool IsCompressible(const ItemHead& item);
+// What is compressed of a value that is not cold. The result views the item or `buffer`.
+std::string_view PayloadOf(const ItemHead& item, std::string& buffer);
+// An estimate of ItemHead::loaded_bytes that does not tell whether the value has been compressed.
+size_t BytesByContents(const ItemHead& item);
+
+class Dictionaries {
+ public:
+  explicit Dictionaries(const Keyspace& keyspace) : keyspace_(keyspace) {}
+
+  Dictionary& For(const ItemHead& item) { return *OwnerOf(item).dictionary; }
+  // Call it for each new value, also if it has stayed plain.
+  void OnCompressed(const ItemHead& item, const CompressedValue& value);
+
+  // A training is sampled in steps, is taken and run by the caller, and is then concluded.
+  bool Sample();  // Returns false if there is nothing to sample.
+  bool is_training() const { return training_ != nullptr; }
+  bool is_learning() const;                  // A training is due or under way.
+  std::shared_ptr<Training> TakeTraining();  // Null unless a sample has become complete.
+  bool Conclude();                           // Returns true if a kind has a new dictionary.
+  // Makes a training due for each kind that has changed notably. Returns is_learning().
+  bool Hasten();
+
+  void Forget();      // New values use no present dictionary, and nothing that was sampled so far.
+  void DropUnused();  // Those without a value. Call it about once a second.
+  size_t memory_bytes() const;
+  void ForEach(base::FunctionRef<void(std::string_view prefix, const Dictionary&)> visit) const;
+
+ private:
+  static constexpr size_t kPeriodBytesMin = 128 << 10;
+
+  struct Kind {
+    std::string prefix;
+    Type type;
+    DictionaryPtr dictionary;
+    std::vector<DictionaryPtr> replaced = {};
+    // A period ends when about a quarter of the kind's data has been written.
+    size_t period_bytes = kPeriodBytesMin;
+    size_t encoded_bytes = 0;  // In this period, like the next.
+    size_t compressed_bytes = 0;
+    size_t untrained_bytes = 0;  // Written since the last sample.
+    double last_ratio = 0;
+    uint32_t periods_left = 1;  // Until the next training.
+    uint32_t pause_periods = 1;
+    uint32_t idle_seconds = 0;  // Since its last new value.
+  };
+
+  Kind* FindKind(std::string_view prefix, const ItemHead& item);
+  Kind& OthersLike(const ItemHead& item);
+  Kind& OwnerOf(const ItemHead& item);  // The kind whose dictionary the item gets.
+  Kind& AddKind(std::string_view prefix, const ItemHead& item);
+  bool IsSampled(const ItemHead& item);
+  void CountPrefixOf(const ItemHead& item, size_t bytes);
+  void CountValue(Kind& kind, const CompressedValue& value);
+
+  const Keyspace& keyspace_;
+  std::list<Kind> kinds_;
+  std::unordered_map<uint64_t, size_t> prefix_bytes_;  // By the hash of a prefix without a kind.
+  Kind* trained_ = nullptr;
+  std::shared_ptr<Training> training_;
+  std::optional<EvenWalk> walk_;  // While it is sampled.
+  bool is_taken_ = false;
+  uint64_t random_ = 1;
+};
+
+}  // namespace storage
