@@ -1,5 +1,5 @@
 # The fuzz targets, a project of its own: it needs clang, and compiles only what the targets link.
-# tests/drivers/fuzz builds and runs it.
+# tests/run fuzz builds and runs it.
 cmake_minimum_required(VERSION 3.25)
 project(loomcache_fuzz LANGUAGES CXX)
 

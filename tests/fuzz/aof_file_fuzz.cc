@@ -1,5 +1,5 @@
 // libFuzzer target: no manifest names a file outside its directory, and no append-only file crashes
-// a handler or leaves data that cannot be saved. tests/drivers/fuzz builds and runs it.
+// a handler or leaves data that cannot be saved. tests/run fuzz builds and runs it.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

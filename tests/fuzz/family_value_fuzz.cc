@@ -1,5 +1,5 @@
 // libFuzzer target: a family's value from an RDB file or a checkpoint does no harm, and can be
-// stored in both ways again. tests/drivers/fuzz builds and runs it.
+// stored in both ways again. tests/run fuzz builds and runs it.
 #include <cstddef>
 #include <cstdint>
 #include <string>

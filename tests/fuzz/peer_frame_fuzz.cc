@@ -1,5 +1,5 @@
 // libFuzzer target: what comes from another node does no harm, and what is understood of it is the
-// same once it is written again. tests/drivers/fuzz builds and runs it.
+// same once it is written again. tests/run fuzz builds and runs it.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,5 @@
 // libFuzzer target: a whole RDB file is refused in one line of text, or loads as data that can be
-// saved and loaded again. tests/drivers/fuzz builds and runs it.
+// saved and loaded again. tests/run fuzz builds and runs it.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

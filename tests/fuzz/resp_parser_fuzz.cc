@@ -1,4 +1,4 @@
-// libFuzzer target: a stream reads the same whole and in pieces. tests/drivers/fuzz builds and runs
+// libFuzzer target: a stream reads the same whole and in pieces. tests/run fuzz builds and runs
 // it.
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,5 @@
 // libFuzzer target: a payload for RESTORE does no harm, and what is taken from it reads the same
-// once it is written again. tests/drivers/fuzz builds and runs it.
+// once it is written again. tests/run fuzz builds and runs it.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -1,5 +1,5 @@
 // libFuzzer target: whatever stands in a shard's log, it opens or is refused, the entries of each
-// sound partition can be read, and the next start finds the same. tests/drivers/fuzz builds and
+// sound partition can be read, and the next start finds the same. tests/run fuzz builds and
 // runs it.
 #include <xxhash.h>
 

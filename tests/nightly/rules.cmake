@@ -1,4 +1,4 @@
-# Assigns this directory's tests to parts. tests/drivers/nightly reads one line for each part: name, minutes, tests.
+# Assigns this directory's tests to parts. tests/run nightly reads one line for each part: name, minutes, tests.
 get_directory_property(ordinary_tests TESTS)
 set(nightly_tests ${ordinary_tests})
 list(FILTER ordinary_tests EXCLUDE REGEX "^nightly\\.")

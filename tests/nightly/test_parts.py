@@ -29,12 +29,14 @@ class Parts(unittest.TestCase):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.build = self.root / "build/release"
         self.environment = {"PATH": os.environ["PATH"], "REDIS_PEERS": "", "RELEASED_SERVER": ""}
-        for name in ("tools/test", "tools/build", "tools/cmake/progress", "tests/drivers/nightly",
+        for name in ("tools/test", "tools/build", "tools/cmake/progress", "tests/run",
+                     "tests/harness/loomtools/commands/nightly.py",
                      "tests/nightly/rules.cmake", "CMakePresets.json", ".gitignore"):
             (self.root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, self.root / name)
-        for name in ("tools/setup", "tests/drivers/test-programs"):
-            (self.root / name).symlink_to("/bin/true")
+        for name in ("tools/setup", "tests/harness/loomtools/commands/test_programs.sh"):
+            (self.root / name).write_text("#!/bin/sh\n")
+            (self.root / name).chmod(0o755)
         (self.root / "fake").write_text(FAKE_TEST)
         self.build.mkdir(parents=True)
         self.define(*PARTS)

@@ -159,7 +159,7 @@ std::string DescribeAllocator() { return "Stats not supported for the current al
 
 SparseSlabs::SparseSlabs() = default;
 
-// Tells tests/drivers/sanitize that values have moved. INFO cannot, once a test has killed the
+// Tells tests/run sanitize that values have moved. INFO cannot, once a test has killed the
 // server.
 SparseSlabs::~SparseSlabs() {
   const char* path = std::getenv("LOOM_MOVES_FILE");

@@ -1,4 +1,4 @@
-// BullMQ, bee-queue, Resque, Bottleneck and Redlock as tests/drivers/applications drives them:
+// BullMQ, bee-queue, Resque, Bottleneck and Redlock as tests/run applications drives them:
 // node_apps.mjs NAME produce|work
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

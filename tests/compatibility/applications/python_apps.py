@@ -1,4 +1,4 @@
-"""Celery, RQ, Django and rspamd as tests/drivers/applications drives them: python_apps.py NAME produce|work"""
+"""Celery, RQ, Django and rspamd as tests/run applications drives them: python_apps.py NAME produce|work"""
 
 import itertools
 import json

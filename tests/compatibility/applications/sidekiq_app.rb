@@ -1,4 +1,4 @@
-# Sidekiq as tests/drivers/applications drives it: sidekiq_app.rb sidekiq produce|work
+# Sidekiq as tests/run applications drives it: sidekiq_app.rb sidekiq produce|work
 ENV["REDIS_URL"] = "redis://127.0.0.1:#{ENV.fetch("PORT")}/3"
 require "sidekiq"
 

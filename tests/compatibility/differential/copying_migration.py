@@ -1,6 +1,6 @@
 """Moves clients from a Redis cluster of three to a LoomCache cluster of three, under 5,000 writes a second.
 
-    KEYS=1000000 WRITING_S=60 /usr/bin/python3 tests/compatibility/differential/copying_migration.py PROGRAM
+    KEYS=1000000 WRITING_S=60 tests/run tests/compatibility/differential/copying_migration.py PROGRAM
 
 Prints the keys copied a second, the differing keys, and the pause: the time from the last write that Redis acknowledged
 to the first that LoomCache did.

@@ -23,8 +23,8 @@ CHOICES = ("maxmemory-policy", "notify-keyspace-events")
 HEAD = """# Commands
 
 LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, time series and slot migration.
-`COMMAND DOCS` describes each. `tests/drivers/diff-test --coverage` generates this page from the three servers, and
-`tests/drivers/diff-test` compares their replies. See also [Limits](limits.md)."""
+`COMMAND DOCS` describes each. `tests/run diff-test --coverage` generates this page from the three servers, and
+`tests/run diff-test` compares their replies. See also [Limits](limits.md)."""
 FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search")
 MODULES = ("See [JSON](../data/json.md), [filters](../data/filters.md), [sketches](../data/sketches.md), "
            "[vector sets](../data/vector-sets.md) and [search](../data/search.md).")
@@ -198,11 +198,11 @@ def main(redis_program: str, our_program: str, only_check: bool) -> int:
         print(f"described in the words of Redis or Valkey: {' '.join(sorted(copied))}")
         return 1
     if reference.series(redis_program) != reference.REDIS or not valkey:
-        print(f"{FILE.name} needs Redis 8.8 and Valkey 9.1 in REDIS_PEERS: see tests/drivers/redis-peers")
+        print(f"{FILE.name} needs Redis 8.8 and Valkey 9.1 in REDIS_PEERS: see tests/run redis-peers")
         return 0 if only_check and all(each in " ".join(FILE.read_text().split()) for each in missing) else 1
     if not only_check:
         FILE.write_text(text)
     elif text != FILE.read_text():
-        print(f"{FILE.name} is not up to date: run tests/drivers/diff-test --coverage")
+        print(f"{FILE.name} is not up to date: run tests/run diff-test --coverage")
         return 1
     return 0

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Patterns for valid and invalid calls that cannot be derived from COMMAND DOCS. Add new ones here.
 
-tests/drivers/diff-test sends them to redis-server and loomcache and compares the results. This file does the same
+tests/run diff-test sends them to redis-server and loomcache and compares the results. This file does the same
 for two servers that are already running:
 
     tests/compatibility/differential/diff_test.py --port-a 6379 --port-b 7001 --commands 'x*,sort'
@@ -385,7 +385,7 @@ class Generator:
 
 
 def main():
-    """Compares two running servers. tests/drivers/diff-test starts its own."""
+    """Compares two running servers. tests/run diff-test starts its own."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
     parser.add_argument("--port-a", type=int, required=True, help="the reference")
     parser.add_argument("--port-b", type=int, required=True)

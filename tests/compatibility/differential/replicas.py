@@ -3,7 +3,7 @@
 
     tests/compatibility/differential/replicas.py --binary build/release/loomcache --seconds 60 [--seed 1]
 
-It uses the calls of tests/drivers/diff-test: valid and invalid, alone and in transactions, also on keys that expire
+It uses the calls of tests/run diff-test: valid and invalid, alone and in transactions, also on keys that expire
 soon. The nodes use different encodings for collections, to expose any dependence on one. Between rounds, nodes are
 killed and recover from their logs, from checkpoints, or after many writes from a peer's snapshot. After each round,
 CLUSTER VERIFY on every node compares the replicas.

@@ -1,4 +1,4 @@
-"""tests/drivers/diff-test --replication: compares a master under random traffic with its replica, across faults.
+"""tests/run diff-test --replication: compares a master under random traffic with its replica, across faults.
 
 A full synchronisation would repair a difference. Faults that may cause one therefore start right after a comparison.
 The other faults strike while commands are in flight, and a full synchronisation after them is a failure.

@@ -1,4 +1,4 @@
-"""The traffic on the master in tests/drivers/diff-test --replication."""
+"""The traffic on the master in tests/run diff-test --replication."""
 
 import contextlib
 import fnmatch

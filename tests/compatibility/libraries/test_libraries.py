@@ -1,6 +1,6 @@
 """Unchanged libraries that need JSON and search, on one server and on three nodes with a leader killed.
 
-    python3 tests/compatibility/libraries/test_libraries.py build/release/loomcache [unittest's arguments]
+    tests/run tests/compatibility/libraries/test_libraries.py build/release/loomcache [unittest's arguments]
 
 Each library has a program that reads lines of `PORT ROUND`, and answers each with `ok` or with its error. In a round it
 connects and starts as a new application would, adds items, and checks queries over the items of all rounds so far. The

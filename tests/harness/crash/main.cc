@@ -1,4 +1,4 @@
-// crash_client: the load and the checks behind tests/drivers/crash-test and the failover
+// crash_client: the load and the checks behind tests/run crash-test and the failover
 // benchmarks.
 //
 //   crash_client --nodes host:port,... [--partitions 16] [--patient 6] [--impatient 6]

@@ -1,1 +1,1 @@
-"""The harness of all Python tests and drivers. Standard library only. A folder finds it by a symbolic link."""
+"""The harness of all Python tests, and the commands of tests/run, which puts it on Python's path."""

@@ -49,7 +49,7 @@ class LoadProgram:
 
 class CrashClient(LoadProgram):
     def __init__(self, nodes, preset="release", **options):
-        program = os.path.join(ROOT, "build", preset, "tests", "drivers", "crash_client")
+        program = os.path.join(ROOT, "build", preset, "tests", "crash_client")
         arguments = [program, "--nodes", nodes]
         for name, value in options.items():
             arguments += ["--" + name.replace("_", "-"), str(value)]

@@ -41,7 +41,7 @@ class Manual:
         self.metrics = set(re.findall(r'"([a-z_]+)"', metrics))
         # Adjacent string literals are joined, as the compiler does.
         self.product = re.sub(r'"\s+"', "", self._read("server/**/*", "storage/**/*", "raft/**/*", "discovery/*"))
-        others = self._read("tools/**/*", "tests/drivers/*", "tests/harness/**/*",
+        others = self._read("tools/**/*", "tests/run", "tests/harness/**/*",
                             "k8s/**/*", "tests/**/*.cc", "tests/**/*.h", "tests/**/*.toml", "CMake*",
                             "tests/CMake*", ".ci/*", "Dockerfile")
         self.words = set(re.findall(r"\w+(?:-\w+)*", self.product + others)) - REMOVED | self.commands
@@ -109,6 +109,10 @@ class Manual:
             if not any(self.root.glob(path.rstrip("."))):
                 yield f"path {path}"
 
+        for name in re.findall(r"tests/run ([a-z][a-z0-9-]+)(?![\w/])", code):
+            if not any(self.root.glob(f"tests/harness/loomtools/commands/{name.replace('-', '_')}.*")):
+                yield f"command tests/run {name}"
+
         commands = re.findall(r"redis-cli(?: -c| -\w \S+)* ([A-Z]+)\b", code)
         commands += [f"{first} {second}" for first, second in re.findall(r"\b([A-Z]+)(?= ([A-Z][A-Z-]+)\b)", code)
                      if first in self.containers]
@@ -117,7 +121,7 @@ class Manual:
         settings = re.findall(r"CONFIG [GS]ET ([a-z][\w-]+)", code)
         settings += [name.lower().replace("_", "-") for name in re.findall(r"LOOMCACHE_(\w*[A-Z\d])\b", code)]
         for arguments in re.findall(r"(?:^loomcache|/loomcache|tools/run) (.*)", code):
-            if not code.startswith(("kubectl", "sudo loomcache-", "python3 ")):  # The options are theirs.
+            if not code.startswith(("kubectl", "sudo loomcache-", "python3 ", "tests/run ")):  # The options are theirs.
                 settings += re.findall(r"--([\w-]+)", arguments)
         yield from (f"setting {name}" for name in settings
                     if name not in self.settings | PROGRAM_OPTIONS and not NOT_SETTINGS.fullmatch(name))

@@ -1,6 +1,6 @@
 """What the tests with real Redis peers share. Each file takes the program, then unittest's arguments:
 
-    python3 tests/system/interop/test_replica.py build/release/loomcache -k test_tls
+    tests/run tests/system/interop/test_replica.py build/release/loomcache -k test_tls
 
 REDIS_PEERS names further servers for the core cases: paths of programs, separated by colons.
 """

@@ -1,4 +1,4 @@
-"""The paced clients of tests/drivers/soak. Their data is bounded, so whatever keeps growing belongs to the server."""
+"""The paced clients of tests/run soak. Their data is bounded, so whatever keeps growing belongs to the server."""
 
 import collections
 import random

@@ -52,7 +52,8 @@ DEPENDENCIES = {
 # The handlers may ask for a command's name, and settings have names too. The rest of server/ is the engine.
 NOT_ENGINE = ("server/commands/", "server/families/", "server/platform/config/")
 # Replies arrive here as bytes: from another process, or as the text of the control group's errors.
-REPLY_EDGES = ("server/http/", "server/web/", "server/node/join_request.cc", "server/transfer/redis/master_handshake.cc",
+REPLY_EDGES = ("server/http/", "server/web/", "server/node/join_request.cc",
+               "server/transfer/redis/master_handshake.cc",
                "server/partition/execution/outcome.", "server/cluster/forwarding/call_codec.cc",
                "server/shard/peers/call_sender.cc", "server/commands/session/session_client_list.cc",
                "server/client/session_commands.cc")

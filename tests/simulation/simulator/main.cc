@@ -1,4 +1,4 @@
-// Runs seeds, each in a process of its own: see tests/drivers/simulate.
+// Runs seeds, each in a process of its own: see tests/run simulate.
 #include <fmt/core.h>
 #include <sys/resource.h>
 #include <sys/wait.h>

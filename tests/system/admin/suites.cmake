@@ -1,2 +1,2 @@
 # loomcache-admin, against real servers.
-loom_test(admin.commands 600 ${python} tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>)
+loom_test(admin.commands 600 tests/run tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>)

@@ -1,6 +1,6 @@
 """Measures a backup of five nodes and its restore into three: time, peak memory, and a client's waits.
 
-    /usr/bin/python3 tests/system/backup/measure.py SERVER_PROGRAM ADMIN_PROGRAM MEGABYTES
+    tests/run tests/system/backup/measure.py SERVER_PROGRAM ADMIN_PROGRAM MEGABYTES
 
 The data are values of 1,000 random bytes. The clusters run one after the other, and each keeps three copies.
 """

@@ -2,12 +2,12 @@
 if(LOOM_SANITIZE)  # A sanitizer's own memory would count.
   return()
 endif()
-set(walk ${python} tests/system/limits/walk_commands.py ${server})
-set(carry ${python} tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
-set(room ${python} tests/system/limits/making_room.py ${server} --limit-mb 128)
-set(small ${python} tests/system/limits/small_container.py ${server})
-set(buffers ${python} tests/system/limits/client_buffers.py ${server})
-set(long ${python} tests/system/limits/long_elements.py ${server})
+set(walk tests/run tests/system/limits/walk_commands.py ${server})
+set(carry tests/run tests/system/limits/carry_values.py ${server} $<TARGET_FILE:loomcache_admin>)
+set(room tests/run tests/system/limits/making_room.py ${server} --limit-mb 128)
+set(small tests/run tests/system/limits/small_container.py ${server})
+set(buffers tests/run tests/system/limits/client_buffers.py ${server})
+set(long tests/run tests/system/limits/long_elements.py ${server})
 
 loom_test(limits.walk_cache 900 ${walk} --limit-mb 128 --clients 100 --every 11)
 loom_test(limits.walk_store 900 ${walk} --limit-mb 128 --clients 100 --every 23 --profile store --nodes 3
@@ -24,8 +24,8 @@ loom_test(limits.making_room 900 ${room})
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
           many_commands take_across list_end zset_end long_heads long_fields)
 loom_test(limits.small_container 900 ${small})
-loom_test(limits.hidden_limits 900 ${python} tests/system/limits/hidden_limits.py ${server} --limit-mb 256)
-loom_test(limits.later_effects 900 ${python} tests/system/limits/later_effects.py ${server} --limit-mb 128)
+loom_test(limits.hidden_limits 900 tests/run tests/system/limits/hidden_limits.py ${server} --limit-mb 256)
+loom_test(limits.later_effects 900 tests/run tests/system/limits/later_effects.py ${server} --limit-mb 128)
 loom_test(limits.long_elements 900 ${long} --limit-mb 128)
 loom_test(limits.client_buffers 900 ${buffers} --limit-mb 128)
 loom_test(limits.forwarded_buffers 900 ${buffers} --limit-mb 192 --profile store --nodes 3 --page-bytes 60000
@@ -46,11 +46,11 @@ loom_test(nightly.large_values 7200 ${carry} --pauses)
 loom_test(nightly.huge_value 7200 ${carry} --pauses --limit-mb 7168 --types list --timeout 900)
 loom_test(nightly.long_elements 3600 ${long} --nodes 3)
 loom_test(nightly.small_containers 1800 ${small} --nodes 3)
-loom_test(nightly.full_store 3600 ${python} tests/system/limits/fill_store.py ${server} --limit-mb 1024)
+loom_test(nightly.full_store 3600 tests/run tests/system/limits/fill_store.py ${server} --limit-mb 1024)
 
 # Aged servers: see docs/development/aged-servers.md.
-set(aged tests/drivers/aged-test --binary ${server})
-set(aged_diff tests/drivers/diff-test --binary ${server} --aged)
+set(aged tests/run aged-test --binary ${server})
+set(aged_diff tests/run diff-test --binary ${server} --aged)
 loom_test(aged.cache 900 ${aged} --roles cache --seed 1 --case 0 1 2 3 4 5 6 7 8)
 # An orderly stop while writes wait for cold values.
 loom_test(aged.tiered_cache 900 ${aged} --roles tiered-cache --seed 1 --case 133)
@@ -80,8 +80,8 @@ foreach(role cache tiered-cache tiered-store store)
   # The four roles together compare a million commands in each shape.
   loom_test(${name}_diff_1 7200 ${aged_diff} ${role} --comparisons 250000)
   loom_test(${name}_diff_3 14400 ${aged_diff} ${role} --comparisons 250000 --one-redis 16)
-  loom_test(${name}_admin 7200 ${python} tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>
+  loom_test(${name}_admin 7200 tests/run tests/system/admin/test_commands.py ${server} $<TARGET_FILE:loomcache_admin>
             --aged ${role} Cluster)
 endforeach()
-loom_test(nightly.aged_cgroup_v2 14400 tests/drivers/cgroup-v2 --cpus 2 ${aged} --roles cache tiered-store --cases 20
+loom_test(nightly.aged_cgroup_v2 14400 tests/run cgroup-v2 --cpus 2 ${aged} --roles cache tiered-store --cases 20
           --timeout 600)

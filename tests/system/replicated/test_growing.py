@@ -19,7 +19,7 @@ GROW = ("--cluster-allow-join", "yes")
 class Growing(unittest.TestCase):
     def setUp(self) -> None:
         settings = ["--requirepass", PASSWORD, "--wal-segment-size", "1mb", "--election-timeout-ms", "1000",
-                    *AWAITING_LEADERS, "--partitions", "1"]  # tests/drivers/grow covers splitting.
+                    *AWAITING_LEADERS, "--partitions", "1"]  # tests/run grow covers splitting.
         self.nodes = self.enterContext(growing.Nodes(sys.argv[1], settings))
 
     def connect(self, node: server.Server, *login: str) -> resp.Connection:

@@ -1,4 +1,4 @@
-// The simulator itself. tests/drivers/simulate examines the product, over many more seeds.
+// The simulator itself. tests/run simulate examines the product, over many more seeds.
 #include <doctest/doctest.h>
 
 #include "tests/simulation/cluster/draw.h"

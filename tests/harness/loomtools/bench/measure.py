@@ -119,7 +119,7 @@ def parse_benchmark(output):
 
 
 def _client_command(nodes: str, options: Options, preset: str = "release") -> list[str]:
-    command = [os.path.join(ROOT, "build", preset, "tests", "drivers", "bench_client"), "--nodes", nodes]
+    command = [os.path.join(ROOT, "build", preset, "tests", "bench_client"), "--nodes", nodes]
     for name, value in options.items():
         command += ["--" + name.replace("_", "-"), str(value)]
     return command

@@ -104,7 +104,7 @@ def floor(options: argparse.Namespace, table: Table) -> None:
     with Contestants(options) as systems:
         systems.add_builds(*ONE_THREAD, *IN_MEMORY)
         systems.add("Redis", "redis-server", *IN_MEMORY)
-        systems.add("floor", os.path.join(server.ROOT, "build", "release", "tests", "drivers", "floor_server"))
+        systems.add("floor", os.path.join(server.ROOT, "build", "release", "tests", "floor_server"))
         for operation, pipeline, found in systems.load("set", "get"):
             for name in (*systems.builds, "Redis"):
                 table.row(f"{name} (against the floor), pipeline {pipeline}: {operation.upper()} CPU us/op",

@@ -14,7 +14,7 @@ from .network import Network
 
 HEAL_SECONDS = 60
 # The longest allowed pause under a fault that should cost at most a failover. It is generous, because it only detects a
-# stalled cluster. tests/drivers/failover measures the actual times.
+# stalled cluster. tests/run failover measures the actual times.
 GAP_SECONDS_MAX = 15.0
 UNLOCK_SECONDS = 15
 ROUNDS_KEPT = 12  # After this many rounds their keys are rechecked and deleted, to bound the data.

@@ -112,7 +112,7 @@ class Cluster(Deployment):
     """Network faults require `network`."""
 
     def __init__(self, options: argparse.Namespace, directory: str, network: Any) -> None:
-        library = f"{server.ROOT}/build/{options.preset}/tests/drivers/libcrash_clock.so"
+        library = f"{server.ROOT}/build/{options.preset}/tests/libcrash_clock.so"
         self.clock = library if options.preset not in ("asan", "tsan") else None
         program = options.program or server.loomcache_path(options.preset)
         settings = ["--protected-mode", "no", "--wal-segment-size", "1mb", "--checkpoint-wal-size", "8mb"]

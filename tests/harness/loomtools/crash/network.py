@@ -21,7 +21,7 @@ class Network:
         self.touched = set()
         for name in self.names:
             subprocess.run(["ip", "netns", "add", name], check=True)
-        program = os.path.join(ROOT, "build", preset, "tests", "drivers", "crash_network")
+        program = os.path.join(ROOT, "build", preset, "tests", "crash_network")
         places = [f"/run/netns/{name}" for name in self.names] + [""]
         ports = [f"{address}={place}" for address, place in zip(self.addresses, places)]
         self.process = subprocess.Popen(

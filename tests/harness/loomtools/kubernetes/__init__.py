@@ -1,1 +1,1 @@
-"""The chart and the overlays on a real Kubernetes; see tests/drivers/kubernetes."""
+"""The chart and the overlays on a real Kubernetes; see tests/run kubernetes."""
