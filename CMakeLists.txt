@@ -103,10 +103,9 @@ if(TARGET PkgConfig::JEMALLOC)
   target_link_libraries(loom_io PUBLIC PkgConfig::JEMALLOC)
   target_compile_definitions(loom_io PRIVATE LOOM_JEMALLOC)
 endif()
-loom_share_headers(HEADERS server/partition/execution/partition.h server/call/call.h
-                   TARGETS loom_commands loom_shard loom_node loom_transfer loom_observe loom_partition loom_replica
-                           loom_client loom_transaction loom_cluster loom_redis loom_peer loom_host
-                           loom_participant loom_forwarding loom_api loom_families loom_main)
+loom_share_headers(loom_commands loom_shard loom_node loom_transfer loom_observe loom_partition loom_replica
+                   loom_client loom_transaction loom_cluster loom_redis loom_peer loom_host
+                   loom_participant loom_forwarding loom_api loom_families loom_main)
 add_executable(loomcache)
 target_link_libraries(loomcache PRIVATE loom_main)
 

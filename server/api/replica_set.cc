@@ -4,6 +4,7 @@
 
 #include "discovery/static_seeds.h"
 #include "server/api/session.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace {

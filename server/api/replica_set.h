@@ -8,9 +8,10 @@
 #include <vector>
 
 #include "server/api/topology.h"
-#include "server/platform/config/settings.h"
 
 namespace server {
+
+struct Settings;
 
 class Session;
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/call/client_address.h"
-#include "server/platform/config/settings.h"
+#include "server/platform/config/master_address.h"
 
 namespace server {
 

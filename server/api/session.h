@@ -22,9 +22,10 @@
 #include "server/call/tracker.h"
 #include "server/call/watch_state.h"
 #include "server/partition/execution/outcome.h"
-#include "server/platform/config/settings.h"
 
 namespace server {
+
+enum class PipelineOrder;
 
 struct SessionCall;
 

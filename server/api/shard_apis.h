@@ -13,13 +13,15 @@
 #include "server/api/session.h"
 #include "server/api/shard_state.h"
 #include "server/api/subscribers.h"
+#include "server/call/command_runner.h"
 #include "server/partition/execution/deferred.h"
-#include "server/partition/replica/verifier.h"
 #include "server/scripting/function_set.h"
 #include "server/scripting/library.h"
 #include "server/scripting/long_scripts.h"
 
 namespace server {
+
+struct Verification;
 
 class Scheduler {
  public:
@@ -42,7 +44,7 @@ class MaintenanceApi {
  public:
   virtual ~MaintenanceApi() = default;
   // Compares the replicas of a partition that this node leads. It reads all keys at a slow pace.
-  virtual void Verify(uint32_t partition, std::function<void(const Verifier::Outcome&)> done) = 0;
+  virtual void Verify(uint32_t partition, std::function<void(const Verification&)> done) = 0;
   // DEBUG SET-ACTIVE-EXPIRE. If off, keys expire only when they are accessed.
   virtual void SetActiveExpiry(bool active) = 0;
   // DEBUG TIERING. While forced, every value leaves memory as soon as it can, however small it is.

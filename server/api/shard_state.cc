@@ -1,8 +1,17 @@
 #include "server/api/shard_state.h"
 
 #include "server/partition/replica/replica_id.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
+
+bool ShardState::ServesOnHomeShard() const {
+  if (!clustered()) return true;
+  if (!topology->formed)
+    return settings->partitions_auto ? settings->prefers_one_partition()
+                                     : settings->partitions == 1;
+  return partitions() == 1 || (settings->one_redis() && partitions() <= topology->nodes.size());
+}
 
 const PartitionPlacement* ShardState::PlacementOf(uint32_t partition) const {
   if (partition == kControlGroup) return &topology->control;

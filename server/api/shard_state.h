@@ -20,12 +20,14 @@
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
-#include "server/partition/execution/partition.h"
+#include "server/call/features.h"
+#include "server/partition/execution/iteration_time.h"
 #include "server/platform/acl/users.h"
-#include "server/platform/config/settings.h"
 #include "server/scripting/run.h"
 
 namespace server {
+
+struct Settings;
 
 // Counters and other thread-safe state that all shards of a node share.
 struct NodeCounters {
@@ -97,13 +99,7 @@ struct ShardState {
   bool clustered() const { return topology->cluster_enabled; }
   uint32_t partitions() const { return partition_map.partitions(); }
   // Whether connections belong on shard 0, because most commands would cross to that thread.
-  bool ServesOnHomeShard() const {
-    if (!clustered()) return true;
-    if (!topology->formed)
-      return settings->partitions_auto ? settings->prefers_one_partition()
-                                       : settings->partitions == 1;
-    return partitions() == 1 || (settings->one_redis() && partitions() <= topology->nodes.size());
-  }
+  bool ServesOnHomeShard() const;
   ConnectionMap MapOfNewConnection() const {
     return {shown_map && shown_map->has_all_leaders ? shown_map : nullptr, topology_count};
   }

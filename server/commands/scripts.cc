@@ -5,6 +5,7 @@
 #include "server/api/services.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/platform/config/settings.h"
 #include "server/scripting/engine.h"
 #include "server/scripting/long_scripts.h"
 

@@ -8,6 +8,7 @@
 #include "base/parse_number.h"
 #include "base/random.h"
 #include "server/call/ticks.h"
+#include "server/platform/config/settings.h"
 #include "server/sampling/compression_estimate.h"
 
 namespace server {

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "server/call/key_tap.h"
-#include "server/platform/config/settings.h"
 #include "server/sampling/cost_tracker.h"
 #include "server/sampling/held_uses.h"
 #include "server/sampling/key_survey.h"
@@ -22,6 +21,8 @@
 #include "server/sampling/spanning_counts.h"
 
 namespace server {
+
+struct Settings;
 
 // Decides which commands are sampled: all of them on a quiet server, and one in 512 on a busy one.
 class CommandGaps {

@@ -108,7 +108,7 @@ Maintenance::Maintenance(ShardLoop& loop, HostTable& hosts, ShardOwner& node)
 void Maintenance::Verify(uint32_t partition, OnVerified done) {
   ShardGroup& group = loop_.group();
   const auto answer = [&group, caller = loop_.index(),
-                       done = std::move(done)](const Verifier::Outcome& outcome) {
+                       done = std::move(done)](const Verification& outcome) {
     group.On(caller, [done, outcome](Shard&) { done(outcome); });
   };
   group.On(group.IndexOf(partition), [partition, answer](Shard& owner) {
@@ -271,7 +271,7 @@ void Maintenance::OnClosed(uint32_t partition) {
 void Maintenance::VerifyHere(uint32_t partition, const OnVerified& done) {
   constexpr int kTries = 3;  // FLUSHALL aborts a pass, and leaves little for the next one to read.
   if (PartitionHost* host = hosts_.Find(partition)) return StartPass(*host, kTries, done);
-  Verifier::Outcome none;
+  Verification none;
   none.error = "this node has no replica of the partition";
   done(none);
 }
@@ -283,7 +283,7 @@ void Maintenance::StartPass(PartitionHost& host, int tries, const OnVerified& do
   marker.last_slot = slots.empty() ? uint16_t{discovery::kSlots - 1} : slots.ranges().back().last;
   marker.ranges = std::min(kDigestRangesMax, uint32_t{marker.last_slot} - marker.first_slot + 1);
   hosts_.Activate(host);
-  host.verifier().Start(marker, [this, &host, tries, done](const Verifier::Outcome& outcome) {
+  host.verifier().Start(marker, [this, &host, tries, done](const Verification& outcome) {
     if (outcome.lost && tries > 1) return StartPass(host, tries - 1, done);
     RecordPass(host, outcome);
     done(outcome);
@@ -301,7 +301,7 @@ bool Maintenance::AdvanceDigests() {
   return true;
 }
 
-void Maintenance::RecordPass(PartitionHost& host, const Verifier::Outcome& outcome) {
+void Maintenance::RecordPass(PartitionHost& host, const Verification& outcome) {
   if (!outcome.error.empty())
     return logging::Info("partition {} was not verified: {}", host.id(), outcome.error);
   ShardStats& stats = loop_.stats();
@@ -309,13 +309,13 @@ void Maintenance::RecordPass(PartitionHost& host, const Verifier::Outcome& outco
   stats.verify_ranges.Add(outcome.ranges_checked());
   stats.verify_mismatches.Add(outcome.mismatches());
   const Topology& topology = *loop_.state().topology;
-  for (const Verifier::Replica& replica : outcome.replicas) {
+  for (const Verification::Replica& replica : outcome.replicas) {
     const std::string name = NameOf(topology, NodeOf(replica.node));
-    if (replica.state == Verifier::Replica::State::kSilent) {
+    if (replica.state == Verification::Replica::State::kSilent) {
       stats.verify_silent.Add();
       logging::Warn("partition {} verified without replica={}: it gave no answer log={}/{}",
                     host.id(), name, outcome.at.term, outcome.at.index);
-    } else if (replica.state == Verifier::Replica::State::kDiffers) {
+    } else if (replica.state == Verification::Replica::State::kDiffers) {
       logging::Error("partition {} replica={} differs from leader={} log={}/{} ranges={} slots={}",
                      host.id(), name, NameOf(topology, topology.self), outcome.at.term,
                      outcome.at.index, replica.differing.size(),
@@ -343,7 +343,7 @@ void Maintenance::VerifyIfDue() {
   }
   if (due == nullptr) return;
   due->verified_ms = now_ms;
-  VerifyHere(due->id(), [](const Verifier::Outcome&) {});
+  VerifyHere(due->id(), [](const Verification&) {});
 }
 
 }  // namespace server

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "server/partition/host/host_table.h"
+#include "server/partition/replica/verifier.h"
 #include "server/shard/memory/access_hints.h"
 #include "server/shard/memory/defrag_cycle.h"
 #include "server/shard/memory/memory_limit.h"
@@ -51,7 +52,7 @@ class ExpiryCycle {
 
 class Maintenance final : public MaintenanceApi {
  public:
-  using OnVerified = std::function<void(const Verifier::Outcome&)>;
+  using OnVerified = std::function<void(const Verification&)>;
 
   Maintenance(ShardLoop& loop, HostTable& hosts, ShardOwner& node);
 
@@ -106,7 +107,7 @@ class Maintenance final : public MaintenanceApi {
   void StartNextCheckpoint();
   void VerifyHere(uint32_t partition, const OnVerified& done);
   void StartPass(PartitionHost& host, int tries, const OnVerified& done);
-  void RecordPass(PartitionHost& host, const Verifier::Outcome& outcome);
+  void RecordPass(PartitionHost& host, const Verification& outcome);
 
   ShardLoop& loop_;
   HostTable& hosts_;

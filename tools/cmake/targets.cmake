@@ -77,9 +77,9 @@ function(loom_configure_target name)
   endif()
 endfunction()
 
-# In a release, precompiles HEADERS once for all TARGETS. Their compiler options must be the same.
+# In a release, precompiles the usual standard headers once for these targets, whose compiler options must be the
+# same. None of our own headers is among them, since each change of it would rebuild all the targets.
 function(loom_share_headers)
-  cmake_parse_arguments(ARG "" "" "HEADERS;TARGETS" ${ARGN})
   if(NOT CMAKE_BUILD_TYPE STREQUAL Release OR CMAKE_DISABLE_PRECOMPILE_HEADERS)
     return()
   endif()
@@ -87,9 +87,10 @@ function(loom_share_headers)
   add_library(loom_headers OBJECT ${PROJECT_BINARY_DIR}/headers.cc)
   target_link_libraries(loom_headers PRIVATE loom_options tl::expected)
   target_compile_options(loom_headers PRIVATE -pthread)  # Some targets get it from a library.
-  list(TRANSFORM ARG_HEADERS PREPEND ${PROJECT_SOURCE_DIR}/)
-  target_precompile_headers(loom_headers PRIVATE ${ARG_HEADERS})
-  foreach(target IN LISTS ARG_TARGETS)
+  target_precompile_headers(loom_headers PRIVATE <algorithm> <atomic> <charconv> <chrono> <deque> <functional> <map>
+                            <memory> <optional> <set> <span> <string> <unordered_map> <unordered_set> <variant> <vector>
+                            <tl/expected.hpp>)
+  foreach(target IN LISTS ARGN)
     target_compile_options(${target} PRIVATE -pthread)
     target_precompile_headers(${target} REUSE_FROM loom_headers)
   endforeach()

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "server/partition/execution/deferred.h"
+#include "server/partition/execution/receipts.h"
 #include "server/partition/notification/wait_alarms.h"
 
 namespace server {

@@ -4,6 +4,7 @@
 
 #include "server/call/command.h"
 #include "server/cluster/membership/registry.h"
+#include "server/partition/execution/partition.h"
 
 namespace server {
 namespace {

@@ -11,6 +11,7 @@
 #include "server/call/replies.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -16,6 +16,7 @@
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/own_call.h"
 #include "server/partition/execution/effect_batch.h"
+#include "server/partition/execution/partition.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/keyspace/slot_index.h"
 

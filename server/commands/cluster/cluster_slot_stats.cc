@@ -13,6 +13,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/partition/execution/partition.h"
 #include "storage/keyspace/slot_index.h"
 
 namespace server::commands {

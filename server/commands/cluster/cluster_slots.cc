@@ -9,6 +9,7 @@
 #include "server/api/session.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/cluster/cluster_view.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -9,11 +9,13 @@
 #include "server/call/numbers.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/partition/replica/replica_id.h"
+#include "server/partition/replica/verifier.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {
 
-using State = Verifier::Replica::State;
+using State = Verification::Replica::State;
 
 struct VerifyRound {
   Services& node;  // Outlives the node's sessions and their requests.
@@ -34,7 +36,7 @@ std::string Describe(const Topology& topology, raft::NodeId id) {
   return node->name + " at=" + node->host + ":" + std::to_string(node->port);
 }
 
-void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& outcome) {
+void AddLines(VerifyRound& round, uint32_t partition, const Verification& outcome) {
   const std::string begin = "partition=" + std::to_string(partition) + " ";
   if (!outcome.error.empty()) {
     round.lines.push_back(begin + "error=" + outcome.error);
@@ -53,7 +55,7 @@ void AddLines(VerifyRound& round, uint32_t partition, const Verifier::Outcome& o
       number(outcome.replicas.size() + 1) + " equal=" + number(count(State::kEqual)) +
       " differing=" + number(count(State::kDiffers)) + " silent=" + number(count(State::kSilent)) +
       " mismatches=" + number(outcome.mismatches()) + " ms=" + number(outcome.duration_ms));
-  for (const Verifier::Replica& replica : outcome.replicas) {
+  for (const Verification::Replica& replica : outcome.replicas) {
     const std::string node = Describe(*round.topology, replica.node);
     if (replica.state == State::kSilent) round.lines.push_back(begin + "silent=" + node);
     if (replica.state != State::kDiffers) continue;
@@ -73,7 +75,7 @@ void VerifyNext(const std::shared_ptr<VerifyRound>& round) {
   if (round->next < round->partitions.size()) {
     const uint32_t partition = round->partitions[round->next++];
     return round->node.maintenance.Verify(partition,
-                                          [round, partition](const Verifier::Outcome& outcome) {
+                                          [round, partition](const Verification& outcome) {
                                             AddLines(*round, partition, outcome);
                                             VerifyNext(round);
                                           });

@@ -15,6 +15,7 @@
 #include "server/call/numbers.h"
 #include "server/call/peer_commands.h"
 #include "server/call/sha1.h"
+#include "server/partition/execution/partition.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/keyspace/tiering/value_tier.h"
 #include "storage/types/family_value.h"

@@ -17,6 +17,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/observing/gather_keys.h"
 #include "server/commands/observing/memory.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

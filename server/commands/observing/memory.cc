@@ -10,6 +10,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/platform/config/settings.h"
 #include "storage/keyspace/tiering/dictionaries.h"
 
 namespace server::commands {

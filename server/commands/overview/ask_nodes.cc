@@ -8,6 +8,7 @@
 #include "server/commands/observing/observations.h"
 #include "server/commands/overview/overview.h"
 #include "server/commands/session/client_description.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace overview {

@@ -17,6 +17,7 @@
 #include "server/commands/overview/timeline.h"
 #include "server/commands/overview/wording.h"
 #include "server/platform/config/setting_table.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace overview {

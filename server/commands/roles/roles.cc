@@ -4,6 +4,7 @@
 #include "server/api/services.h"
 #include "server/call/replies.h"
 #include "server/commands/observing/info_selection.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -14,6 +14,7 @@
 #include "server/call/replies.h"
 #include "server/commands/docs/help.h"
 #include "server/commands/roles/roles.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -12,6 +12,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -17,6 +17,7 @@
 #include "server/commands/session/session_client.h"
 #include "server/commands/session/session_pubsub.h"
 #include "server/platform/acl/sha256.h"
+#include "server/platform/config/settings.h"
 #include "storage/keyspace/keyspace.h"
 
 namespace server::commands {

@@ -14,6 +14,7 @@
 #include "server/call/replies.h"
 #include "server/commands/keys/debug_digest.h"
 #include "server/commands/session/session_server.h"
+#include "server/platform/config/settings.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/types/value_view.h"
 

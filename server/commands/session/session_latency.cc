@@ -17,6 +17,7 @@
 #include "server/commands/observing/latency_log.h"
 #include "server/commands/observing/observations.h"
 #include "server/commands/session/session_call.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {

@@ -18,6 +18,7 @@
 #include "server/commands/session/session_call.h"
 #include "server/commands/session/session_server.h"
 #include "server/partition/execution/errors.h"
+#include "server/platform/config/settings.h"
 #include "server/platform/config/special_values.h"
 
 namespace server::commands {

@@ -15,6 +15,7 @@
 #include "server/commands/observing/memory.h"
 #include "server/commands/roles/roles.h"
 #include "server/commands/scripts.h"
+#include "server/platform/config/settings.h"
 #include "server/scripting/long_scripts.h"
 
 namespace server::commands {

@@ -16,6 +16,7 @@
 #include "server/commands/session/session_call.h"
 #include "server/commands/setting_definitions.h"
 #include "server/platform/config/setting_table.h"
+#include "server/platform/config/settings.h"
 
 namespace server::commands {
 

@@ -6,6 +6,7 @@
 #include "server/api/services.h"
 #include "server/commands/session/session_call.h"
 #include "server/families/search/indexes/key_filter.h"
+#include "server/platform/config/settings.h"
 
 namespace server::search {
 

@@ -14,6 +14,7 @@
 #include "server/families/search/whole_index.h"
 #include "server/partition/execution/errors.h"
 #include "server/platform/acl/user.h"
+#include "server/platform/config/settings.h"
 
 namespace server::search {
 namespace {

@@ -9,6 +9,8 @@
 #include "server/families/search/family.h"
 #include "server/families/search/replica_indexes.h"
 #include "server/families/search/whole_index.h"
+#include "server/partition/execution/partition.h"
+#include "server/platform/config/settings.h"
 
 namespace server::search {
 namespace {

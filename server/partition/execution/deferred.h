@@ -10,13 +10,16 @@
 #include <vector>
 
 #include "base/memory_budget.h"
+#include "server/call/command.h"
 #include "server/call/key_wait.h"
+#include "server/partition/execution/caller.h"
+#include "server/partition/execution/gate.h"
 #include "server/partition/execution/outcome.h"
-#include "server/partition/execution/partition.h"
 #include "storage/tier/value_reads.h"
 
 namespace server {
 
+class Partition;
 struct PartitionCall;
 
 // The values on disk and the memory that a command waits for; see AwaitedValues.

@@ -10,7 +10,10 @@
 #include <vector>
 
 #include "base/packed_strings.h"
+#include "resp/writer.h"
 #include "server/partition/execution/deferred.h"
+#include "server/partition/execution/receipts.h"
+#include "server/partition/execution/request.h"
 
 namespace server {
 

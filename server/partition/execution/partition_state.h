@@ -10,22 +10,12 @@
 #include "raft/replica.h"
 #include "server/call/call.h"
 #include "server/partition/execution/claims.h"
+#include "server/partition/execution/iteration_time.h"
 #include "server/partition/execution/slot_record.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/wal/shared_log.h"
 
 namespace server {
-
-// The clocks at the start of an event loop iteration, or after its input arrived.
-struct IterationTime {
-  int64_t wall_ms = 0;        // Unix.
-  uint64_t monotonic_ms = 0;  // Never goes back.
-  uint64_t excused_ms = 0;    // How far the slow clock lags.
-
-  // For timeouts that fail commands. It runs slowly while a node is busy
-  // (cluster/peer/busy_marks.h).
-  uint64_t slow_ms() const { return monotonic_ms - excused_ms; }
-};
 
 struct PartitionOptions {
   storage::PartitionId id = 0;

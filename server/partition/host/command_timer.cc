@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "server/call/ticks.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace {

@@ -7,9 +7,10 @@
 #include <cstdint>
 
 #include "server/call/command.h"
-#include "server/platform/config/settings.h"
 
 namespace server {
+
+struct Settings;
 
 class CommandTimer {
  public:

@@ -3,27 +3,31 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/partition/execution/partition.h"
+
 namespace server {
 
-size_t Verifier::Outcome::mismatches() const {
+size_t Verification::mismatches() const {
   size_t count = 0;
-  for (const Replica& replica : replicas) count += replica.differing.size();
+  for (const Verification::Replica& replica : replicas) count += replica.differing.size();
   return count;
 }
 
-size_t Verifier::Outcome::ranges_checked() const {
+size_t Verification::ranges_checked() const {
   size_t count = 0;
-  for (const Replica& replica : replicas) {
-    if (replica.state != Replica::State::kSilent) count += marker.ranges;
+  for (const Verification::Replica& replica : replicas) {
+    if (replica.state != Verification::Replica::State::kSilent) count += marker.ranges;
   }
   return count;
 }
 
 Verifier::Verifier(Partition& partition, raft::NodeId self, Send send)
-    : partition_(partition), self_(self), send_(std::move(send)) {}
+    : partition_(partition), state_(partition.state()), self_(self), send_(std::move(send)) {}
+
+bool Verifier::digesting() const { return partition_.digests().task() != nullptr; }
 
 void Verifier::Start(const DigestMarker& marker, Done done) {
-  Outcome refused;
+  Verification refused;
   refused.marker = marker;
   if (pass_) {
     refused.error = "a pass is under way";
@@ -44,8 +48,9 @@ void Verifier::Start(const DigestMarker& marker, Done done) {
   for (const auto* list : {&members.voters, &members.outgoing, &members.learners}) {
     for (const raft::NodeId node : *list) {
       const bool known =
-          node == self_ || std::any_of(pass.outcome.replicas.begin(), pass.outcome.replicas.end(),
-                                       [&](const Replica& other) { return other.node == node; });
+          node == self_ ||
+          std::any_of(pass.outcome.replicas.begin(), pass.outcome.replicas.end(),
+                      [&](const Verification::Replica& other) { return other.node == node; });
       if (!known) pass.outcome.replicas.push_back({.node = node, .state = {}, .differing = {}});
     }
   }
@@ -105,15 +110,16 @@ void Verifier::Compare() {
   const DigestReport& own = *pass_->own;
   for (const storage::KeyspaceDigest& range : own.ranges) pass_->outcome.keys += range.keys;
   for (size_t i = 0; i < pass_->reports.size(); ++i) {
-    Replica& replica = pass_->outcome.replicas[i];
+    Verification::Replica& replica = pass_->outcome.replicas[i];
     if (!pass_->reports[i]) {
-      replica.state = Replica::State::kSilent;
+      replica.state = Verification::Replica::State::kSilent;
       continue;
     }
     for (uint32_t range = 0; range < own.ranges.size(); ++range) {
       if (own.ranges[range] != pass_->reports[i]->ranges[range]) replica.differing.push_back(range);
     }
-    replica.state = replica.differing.empty() ? Replica::State::kEqual : Replica::State::kDiffers;
+    replica.state = replica.differing.empty() ? Verification::Replica::State::kEqual
+                                              : Verification::Replica::State::kDiffers;
   }
   End();
 }

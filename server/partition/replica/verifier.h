@@ -11,12 +11,13 @@
 #include <vector>
 
 #include "server/partition/execution/digest_task.h"
-#include "server/partition/execution/partition.h"
 
 namespace server {
 
-class Verifier {
- public:
+class Partition;
+
+// The result of one pass.
+struct Verification {
   struct Replica {
     enum class State {
       kWaiting,  // Only during the pass.
@@ -28,20 +29,23 @@ class Verifier {
     State state = State::kWaiting;
     std::vector<uint32_t> differing;  // Ranges.
   };
-  struct Outcome {
-    std::string error;  // If set, the reason why nothing was compared.
-    bool lost = false;  // A flush interrupted the pass. A retry may succeed.
-    DigestMarker marker;
-    raft::Position at;
-    uint64_t keys = 0;
-    uint64_t duration_ms = 0;
-    std::vector<Replica> replicas;  // All but the leader.
 
-    size_t mismatches() const;      // Ranges of replicas that differ.
-    size_t ranges_checked() const;  // Ranges of replicas that were compared.
-  };
+  std::string error;  // If set, the reason why nothing was compared.
+  bool lost = false;  // A flush interrupted the pass. A retry may succeed.
+  DigestMarker marker;
+  raft::Position at;
+  uint64_t keys = 0;
+  uint64_t duration_ms = 0;
+  std::vector<Replica> replicas;  // All but the leader.
+
+  size_t mismatches() const;      // Ranges of replicas that differ.
+  size_t ranges_checked() const;  // Ranges of replicas that were compared.
+};
+
+class Verifier {
+ public:
   using Send = std::function<void(raft::NodeId to, std::string report)>;
-  using Done = std::function<void(const Outcome& outcome)>;
+  using Done = std::function<void(const Verification& outcome)>;
 
   // After its own scan, the leader waits for kReportTimeoutMs plus that scan's duration. It waits
   // only kAbsenceMs for replicas whose logs lack the marker.
@@ -60,12 +64,12 @@ class Verifier {
   void Abandon();  // The replica is about to be closed: ends the pass, if there is one.
 
   // These apply to every replica. Advance scans about `cost_max` bytes and reports at the end.
-  bool digesting() const { return partition_.digests().task() != nullptr; }
+  bool digesting() const;
   void Advance(size_t cost_max);
 
  private:
   struct Pass {
-    Outcome outcome;
+    Verification outcome;
     Done done;
     raft::Term term = 0;
     uint64_t began_ms = 0;
@@ -82,7 +86,7 @@ class Verifier {
   void End();
 
   Partition& partition_;
-  PartitionState& state_ = partition_.state();
+  PartitionState& state_;
   const raft::NodeId self_;
   const Send send_;
   std::optional<Pass> pass_;

@@ -11,6 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "server/platform/config/master_address.h"
+
 namespace server {
 
 inline constexpr int64_t kDatabasesMax = 1024;
@@ -73,12 +75,6 @@ struct ShutdownOptions {
 struct RenamedCommand {
   std::string name;
   std::string new_name;
-};
-
-struct MasterAddress {
-  std::string host;
-  uint16_t port = 0;
-  bool operator==(const MasterAddress&) const = default;
 };
 
 // A save is due when both thresholds are reached, counted from the last one.

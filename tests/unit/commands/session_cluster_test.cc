@@ -289,7 +289,7 @@ TEST_CASE("cluster: VERIFY compares what this node leads, and says who leads the
   FakeNode node;
   Form(node, {1, 2, 1, 0});
   FakeSession& session = node.Connect(1);
-  using Replica = Verifier::Replica;
+  using Replica = Verification::Replica;
   // Replicas have their node's number with a generation in the low bits.
   const auto number = [](raft::NodeId id) { return id << 16; };
   node.map->self = number(1);

@@ -13,6 +13,7 @@
 #include "server/call/access.h"
 #include "server/commands/acl_catalogue.h"
 #include "server/commands/session/session_call.h"
+#include "server/partition/replica/verifier.h"
 #include "server/scripting/engine.h"
 
 namespace server {
@@ -108,7 +109,7 @@ class FakeNode final : ConfigApi,
   std::vector<bool> shutdowns;                        // Each with its `save`.
   std::string shutdown_error;                         // Of one that saves; empty: it succeeds.
   std::vector<uint32_t> verified;
-  Verifier::Outcome outcome;  // Of each.
+  Verification outcome;  // Of each.
 
   FakeSession& Connect(uint64_t id) {
     auto& session = *sessions.emplace_back(std::make_unique<FakeSession>());
@@ -204,7 +205,7 @@ class FakeNode final : ConfigApi,
     answer(forget_error);
   }
   void Verify(uint32_t partition,
-              std::function<void(const Verifier::Outcome& outcome)> answer) override {
+              std::function<void(const Verification& outcome)> answer) override {
     verified.push_back(partition);
     answer(outcome);
   }

@@ -241,7 +241,7 @@ void StartPass(PartitionCluster& cluster, size_t& compared) {
   if (leader == nullptr || leader->host().verifier().running()) return;
   const server::DigestMarker marker = {
       .id = cluster.random().Next(), .asker = leader->id(), .last_slot = 16383, .ranges = 16};
-  leader->host().verifier().Start(marker, [&compared](const server::Verifier::Outcome& outcome) {
+  leader->host().verifier().Start(marker, [&compared](const server::Verification& outcome) {
     CHECK(outcome.mismatches() == 0);
     CHECK(!outcome.error.starts_with("replicas found"));
     if (outcome.error.empty()) compared += outcome.ranges_checked();

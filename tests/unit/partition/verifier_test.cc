@@ -17,7 +17,7 @@ using server::DigestReport;
 using server::Verifier;
 using sim::PartitionCluster;
 using sim::PartitionNode;
-using State = Verifier::Replica::State;
+using State = Verification::Replica::State;
 
 DigestMarker MarkerOf(PartitionCluster& cluster, const PartitionNode& leader) {
   return {.id = cluster.random().Next(),
@@ -28,12 +28,12 @@ DigestMarker MarkerOf(PartitionCluster& cluster, const PartitionNode& leader) {
 }
 
 // One pass, while `work` is called in every step.
-Verifier::Outcome Pass(
+Verification Pass(
     PartitionCluster& cluster, const std::function<void()>& work = [] {}) {
   PartitionNode& leader = cluster.WaitForLeader();
-  auto outcome = std::make_shared<std::optional<Verifier::Outcome>>();
+  auto outcome = std::make_shared<std::optional<Verification>>();
   leader.host().verifier().Start(MarkerOf(cluster, leader),
-                                 [outcome](const Verifier::Outcome& ended) { *outcome = ended; });
+                                 [outcome](const Verification& ended) { *outcome = ended; });
   REQUIRE(cluster.RunUntil(
       [&] {
         work();
@@ -70,13 +70,13 @@ TEST_CASE("verify: replicas are equal at one index while writes go on") {
     PartitionCluster cluster({.seed = seed});
     Fill(cluster, 500);
     for (int round = 0; round < 3; ++round) {
-      const Verifier::Outcome outcome = Pass(cluster, [&] { WriteSomething(cluster); });
+      const Verification outcome = Pass(cluster, [&] { WriteSomething(cluster); });
       CHECK(outcome.error.empty());
       CHECK(outcome.keys > 200);
       CHECK(outcome.mismatches() == 0);
       CHECK(outcome.ranges_checked() == 2 * 64);
       REQUIRE(outcome.replicas.size() == 2);
-      for (const Verifier::Replica& replica : outcome.replicas) {
+      for (const Verification::Replica& replica : outcome.replicas) {
         CHECK(replica.state == State::kEqual);
       }
     }
@@ -93,11 +93,11 @@ TEST_CASE("verify: one changed value on one replica is found, with the node and 
     PartitionNode& damaged = cluster.FollowerOf(leader);
     storage::Keyspace& keyspace = damaged.partition().keyspace();
     keyspace.database(0).PutString(keyspace.Hash("key:7"), "w");
-    const Verifier::Outcome outcome = Pass(cluster);
+    const Verification outcome = Pass(cluster);
     const uint16_t slot = discovery::SlotOf("key:7");
     CHECK(outcome.error.empty());
     CHECK(outcome.mismatches() == 1);
-    for (const Verifier::Replica& replica : outcome.replicas) {
+    for (const Verification::Replica& replica : outcome.replicas) {
       CAPTURE(replica.node);
       CHECK((replica.state == State::kDiffers) == (replica.node == damaged.id()));
       for (const uint32_t range : replica.differing) {
@@ -114,10 +114,10 @@ TEST_CASE("verify: a replica that does not answer is named, not called equal") {
   Fill(cluster, 20);
   const raft::NodeId away = cluster.FollowerOf(cluster.WaitForLeader()).id();
   cluster.node(away).Crash();
-  const Verifier::Outcome outcome = Pass(cluster);
+  const Verification outcome = Pass(cluster);
   CHECK(outcome.error.empty());
   CHECK(outcome.ranges_checked() == 64);
-  for (const Verifier::Replica& replica : outcome.replicas) {
+  for (const Verification::Replica& replica : outcome.replicas) {
     CHECK(replica.state == (replica.node == away ? State::kSilent : State::kEqual));
   }
 }
@@ -127,12 +127,12 @@ TEST_CASE("verify: a leader that is deposed meanwhile compares nothing") {
   Fill(cluster, 20);
   const raft::NodeId old_leader = cluster.WaitForLeader().id();
   cluster.Isolate(old_leader);
-  std::optional<Verifier::Outcome> outcome;
+  std::optional<Verification> outcome;
   cluster.node(old_leader)
       .host()
       .verifier()
       .Start(MarkerOf(cluster, cluster.node(old_leader)),
-             [&outcome](const Verifier::Outcome& ended) { outcome = ended; });
+             [&outcome](const Verification& ended) { outcome = ended; });
   REQUIRE(cluster.RunUntil([&] { return outcome.has_value(); }));
   CHECK(outcome->error == "leadership moved meanwhile");
   cluster.Heal();
@@ -147,7 +147,7 @@ TEST_CASE("verify: what is flushed under a pass is compared, or the pass says th
     Fill(cluster, keys);
     REQUIRE(cluster.RunUntil([&] { return cluster.Converged(); }));
     bool flushed = false;
-    const Verifier::Outcome outcome = Pass(cluster, [&] {
+    const Verification outcome = Pass(cluster, [&] {
       if (std::exchange(flushed, true)) return;
       cluster.WaitForLeader().Submit({"flushall"}, [](const std::string&) {});
     });
@@ -165,13 +165,12 @@ TEST_CASE("verify: one pass of a partition at a time, and only where it is led")
   PartitionNode& leader = cluster.WaitForLeader();
   const auto error_of = [&](PartitionNode& node) {
     std::string error = "(none)";
-    node.host().verifier().Start(
-        MarkerOf(cluster, node),
-        [&error](const Verifier::Outcome& outcome) { error = outcome.error; });
+    node.host().verifier().Start(MarkerOf(cluster, node),
+                                 [&error](const Verification& outcome) { error = outcome.error; });
     return error;
   };
   CHECK(error_of(cluster.FollowerOf(leader)) == "this node does not lead the partition now");
-  leader.host().verifier().Start(MarkerOf(cluster, leader), [](const Verifier::Outcome&) {});
+  leader.host().verifier().Start(MarkerOf(cluster, leader), [](const Verification&) {});
   CHECK(error_of(leader) == "a pass is under way");
 }
 
@@ -179,9 +178,8 @@ TEST_CASE("verify: who waits for a pass is told when the replica is closed") {
   PartitionCluster cluster({.seed = 10});
   PartitionNode& leader = cluster.WaitForLeader();
   std::string error;
-  leader.host().verifier().Start(
-      MarkerOf(cluster, leader),
-      [&error](const Verifier::Outcome& outcome) { error = outcome.error; });
+  leader.host().verifier().Start(MarkerOf(cluster, leader),
+                                 [&error](const Verification& outcome) { error = outcome.error; });
   CHECK(error.empty());
   (void)leader.host().Close();
   CHECK(error == "the replica was closed meanwhile");
