@@ -1,8 +1,12 @@
 // Work whose size a client chooses reserves its memory before it allocates
 // (docs/internals/process-memory.md). A process has one budget, which any thread may use.
 //
-// The budget measures the process, and adds the reserved bytes that it cannot see yet. A request
-// costs a lock and sometimes a system call, so work below kUnreservedBytes does not reserve.
+// The budget measures the process instead of adding up allocations, so the next request corrects a
+// low estimate or a forgotten buffer. To that it adds the reserved bytes that are not written yet,
+// because only written pages are resident.
+//
+// A request costs a lock and sometimes a system call, so work below kUnreservedBytes does not
+// reserve.
 #pragma once
 
 #include <algorithm>

@@ -31,6 +31,9 @@ struct MemoryNeed {
 };
 
 // After one refusal it refuses everything, so a loop may leave the error to Check.
+//
+// A handler must ask before it changes anything. A single command has no savepoint, so nothing
+// would undo its changes before it runs again.
 class CommandMemory {
  public:
   explicit CommandMemory(Call& call) : call_(call) {}

@@ -34,7 +34,8 @@ PartitionReport ReportOf(const PartitionHost& host, bool control) {
 }
 
 constexpr uint64_t kShardTimeoutMs = 2000;
-// A busy follower always lacks the entries that are in flight, so allow for that many.
+// A busy follower always lacks the entries that are in flight, so allow for that many. Entries can
+// be large, so http::Readiness is stricter until the node has been ready once.
 constexpr uint64_t kBehindEntries = 1000;
 
 void AddReplica(const PartitionReport& replica, http::ReadyFacts& facts) {

@@ -1,8 +1,12 @@
-// Changes the number of a node's logs at its start, so that each thread has one. The protocol is in
-// "Changing the number of logs" of docs/internals/storage.md.
+// Changes the number of a node's logs at its start, so that each thread has one.
+//
+//   1. Copy each partition whose log changes into its new log, and sync the copies.
+//   2. Write the new number to node.meta. This one write decides which log counts.
+//   3. Remove the files of the logs beyond that number, and reset the strays in the others.
 //
 // Only the log that ShardOf names for NodeMeta::logs counts for a partition. Its records in any
-// other log are strays: a copy that was never committed, or the original of a copy that was.
+// other log are strays: the copy before step 2, and the original afterwards. Every start runs step
+// 3, so a crash at any point leaves nothing behind.
 #pragma once
 
 #include <cstdint>

@@ -25,7 +25,8 @@ enum class Topic : uint8_t {
   kCompression,
 };
 
-// The sizes for which misses are estimated, relative to the present one.
+// The sizes for which misses are estimated. They are multiples of each shard's present size, so
+// that the curves of shards and nodes add up.
 inline constexpr std::array kSizeFactors = {0.125, 0.25, 0.375, 0.5, 0.75, 1.0, 1.25,
                                             1.5,   2.0,  3.0,   4.0, 6.0,  8.0};
 

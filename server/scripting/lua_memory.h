@@ -1,4 +1,5 @@
-// The allocator of a Lua state. It bounds the memory that a script takes.
+// The allocator of a Lua state. It bounds the memory that a script takes, because a few bytes of
+// script can ask for any amount.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,8 @@
 // A Lua state with only the libraries that Redis offers: no files or processes. The
 // globals are read-only, so that scripts cannot affect each other.
+//
+// Offer every global that Redis and Valkey have. If a function library in one of their files uses a
+// missing global while it loads, the whole file fails to load.
 #pragma once
 
 #include "server/scripting/lua_api.h"

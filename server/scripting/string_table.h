@@ -3,6 +3,10 @@
 // Lua 5.1 hashes at most 32 bytes of a string. Records that differ only in an id then collide, and
 // reading n of them takes n * n steps. The linker redirects Lua's own calls
 // (tools/cmake/lua.cmake).
+//
+// LuaJIT has no such collisions and is faster, but existing scripts would fail or return other
+// results. For example, it refuses escapes such as '\-', its `pairs` has another order in each
+// process, it rounds differently in string.format, and it lacks `arg` in functions with `...`.
 #pragma once
 
 #include "server/scripting/lua_api.h"

@@ -2,6 +2,9 @@
 //
 // Tasks work in short steps. All tasks share one slice in each event loop iteration, so the wait of
 // a client does not grow with their number. The scheduler has no clock or timer of its own.
+//
+// A step cannot be interrupted, so a client also waits for the rest of the step in which the slice
+// ends.
 #pragma once
 
 #include <array>

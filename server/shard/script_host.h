@@ -23,7 +23,8 @@
 namespace server {
 
 // Tasks that a shard runs even in the middle of a script, because a script on another shard waits
-// for them. A task must not change keys, sessions or replicas.
+// for them. Without that, two scripts that both call INFO would wait for each other. A task must
+// not change keys, sessions or replicas.
 class Interrupts {
  public:
   explicit Interrupts(Mailbox& mailbox) : mailbox_(mailbox) {}

@@ -1,7 +1,15 @@
 // The shards of a node, their threads, and the state that they share (docs/internals/threads.md).
 //
-// Shard 0 is the home shard. It runs on the main thread, together with the node. On a single server
-// with several threads it takes no TCP clients, and the other shards borrow it for their commands.
+// Shard 0 is the home shard. It runs on the main thread, together with the node.
+//
+// A single server runs all commands on that shard, and its other threads only send replies.
+// Dividing its keys among the threads would cost more than it gains:
+//
+//   - Most commands would travel to another thread and back. The two wake-ups cost far more than
+//     executing a GET or SET.
+//   - Every script, and every command on several keys, would need locks on several threads.
+//   - A save of one moment, REPLICAOF and the stream for Redis replicas need one order of all
+//     writes.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,8 @@
 // Decides when a shard ticks. Waking a thread costs more than an idle tick does, so a shard with
 // nothing to do rests between longer ticks.
+//
+// Ticks therefore come at varying intervals. Code that runs in a tick must measure time, and must
+// not count ticks.
 #pragma once
 
 #include <algorithm>

@@ -2,7 +2,9 @@
 // the time of Begin, in slices on the owner's thread between commands. BeginChange, PutString,
 // Delete and Clear automatically preserve the old value of a key that is not captured yet.
 //
-// The cost is proportional to the changes since the last capture: clean segments are skipped.
+// The cost is proportional to the changes since the last capture: clean segments are skipped. The
+// process does not fork. Only values that change before the capture reaches them are kept in their
+// old version too.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,13 @@
 // Cuts a large value into chunks, and finds those that an earlier checkpoint already holds. The
 // boundaries depend on the content, so an insertion changes only the chunks around it. The code
 // does no I/O.
+//
+// Chunking works on the encoded bytes, so it serves every type. The price is that a changed value
+// is encoded from its first byte to its last. Dirty marks within each type would save that time,
+// but one forgotten mark would silently lose a write.
+//
+// A type gains only if a small change leaves most of its encoding as it was. A hash or set may be
+// encoded in another order after it was loaded, and its next checkpoint then rewrites it once.
 #pragma once
 
 #include <compare>

@@ -3,7 +3,8 @@
 // writer learns what exists from the store alone. A failure or a crash therefore leaks nothing.
 //
 // Lists and chunks are stored under the row's address: its database and hash, without its key. If
-// two large rows have the same address, one of them is stored whole.
+// two large rows have the same address, one of them is stored whole. RENAME, MOVE and SWAPDB change
+// the address, so the next checkpoint writes all chunks again.
 #pragma once
 
 #include <rocksdb/iterator.h>

@@ -31,8 +31,9 @@ class FrozenValue {
   // Appends about `bytes_max` more bytes of what DecodeValue reads. Returns true after the last.
   // A call that skips many new elements may append nothing.
   virtual bool Encode(size_t bytes_max, std::string& out) = 0;
-  // The memory that only this object keeps: preserved elements, or the value if it was deleted.
-  // The readers of a deleted value each count an equal share.
+  // The memory that only this object keeps: preserved elements, or the value if it was deleted. The
+  // readers of a deleted value each count an equal share. It does not count for maxmemory, so the
+  // reader must watch it.
   virtual size_t preserved_bytes() const = 0;
   virtual bool lost() const = 0;  // Encode must not be called then.
 };

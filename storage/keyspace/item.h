@@ -41,7 +41,8 @@ enum class Type : uint8_t {
 inline constexpr int64_t kNoExpiry = -1;
 
 // The part of an item that is always in memory. It gives no access to the value, which may be on
-// disk or compressed.
+// disk or compressed. Lookups and scans return this type, so code that forgets to load a value does
+// not compile.
 class ItemHead {
  public:
   ItemHead(const ItemHead&) = delete;

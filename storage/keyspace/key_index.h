@@ -3,6 +3,9 @@
 // It is told of a change before that happens, and not again if the change is undone. So it notes
 // the key, and reads it once no command is running. Expiry, eviction and slot moves are changes
 // too.
+//
+// Cache tags cannot use this interface, because the next command of the same script must see a
+// changed tag.
 #pragma once
 
 #include <string_view>

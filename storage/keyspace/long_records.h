@@ -1,6 +1,9 @@
 // A value travels in pieces, but its readers hold each record whole: one element, one block of a
 // list or stream, or one chunk of a family. This is how much memory that takes
 // (docs/internals/large-values.md).
+//
+// Checkpoints and digests must find that memory on a full node too. Each keyspace therefore tracks
+// its long records, and the node takes the largest need out of its budget for keys.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,8 @@
 // What the cache commands know about a key besides its value: its tags, its lease, and how long it
 // may be served stale. Only keys that have one of these have a note.
+//
+// A lease on a missing key and a stale value are hidden items of the ordinary table
+// (ItemHead::hidden). So undo, eviction, FLUSHDB and SWAPDB need no second table.
 #pragma once
 
 #include <cstddef>

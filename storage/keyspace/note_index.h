@@ -1,10 +1,15 @@
 // What a database knows about the notes of its items: the keys of each tag, the leases, and the
 // invalidations that have overtaken those.
 //
-// A lease may not store a tag that was invalidated after the lease was granted. Leases therefore
-// get ascending serials, and an invalidation leaves a fence with the newest serial. A fence is
-// dropped once no earlier lease is left. Serials and fences are not stored: each replica derives
-// its own from the log, and a lease from a checkpoint counts as overtaken by every tag.
+// A lease may not store a tag that was invalidated after the lease was granted, because its holder
+// may be computing from old data. The holder may learn the value's tags only while it computes, so
+// an invalidation cannot tell which leases it affects. Leases therefore get ascending serials, and
+// an invalidation leaves a fence with the newest serial. A fence is dropped once no earlier lease
+// is left.
+//
+// Serials and fences are not stored: each replica derives its own from the log, and a lease from a
+// checkpoint counts as overtaken by every tag. That costs one more computation, and never a stale
+// value.
 #pragma once
 
 #include <cstddef>

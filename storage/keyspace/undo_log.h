@@ -6,6 +6,10 @@
 // A value that is deleted or overwritten is kept. A packed one is copied before its first change,
 // which costs about as much as the change. A large one journals its elements. Once the log can
 // restore a key as a whole, the key's item is marked as covered and its changes are not recorded.
+//
+// Database reports the changes, and attaches the journal between BeginChange and EndChange, so
+// command handlers need no code for undo. The test "undo: random commands leave no trace, and kept
+// ones are as without the log" runs every write command.
 #pragma once
 
 #include <array>

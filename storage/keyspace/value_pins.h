@@ -1,5 +1,9 @@
 // The frozen values of one keyspace. It keeps each alive until its last reader has ended. Items
 // move, so a value is known by Item::value_address.
+//
+// Code that gives a value another key or buffer must call OnMoved. An item that has been in a table
+// must be freed through Database::Free or KeyspaceState::Release, which leave a frozen item to this
+// class.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,8 @@
 // Where a value lies on disk. Records never change, so a location stays valid when its key is
 // renamed, moved or given a deadline.
+//
+// The item itself holds the location. A cold GET is therefore one read, and dropping the value from
+// memory needs no write.
 #pragma once
 
 #include <algorithm>

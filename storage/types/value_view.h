@@ -1,5 +1,9 @@
 // The encoding of a value as it was when the view was opened (docs/internals/large-values.md). The
 // value reports its changes to its views. It must outlive them, and must not be defragmented.
+//
+// Every function that changes a large value must notify its views first, and so must the steps of
+// an undo. The test "frozen value: reads the value as it was, whatever happens to it" checks that,
+// so add each new kind of change to it.
 #pragma once
 
 #include <algorithm>

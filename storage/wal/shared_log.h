@@ -1,7 +1,7 @@
 // The write-ahead log of one shard: the physical segments that all its partitions append to, so
-// that one sync serves them all (16 files synced one by one cost 16 times one; measured: 2,556 us
-// against 143 us). Each partition keeps a logical log of its own (own term, vote, indexes,
-// truncation and recovery).
+// that one sync serves them all. A file for each partition would need a sync for each, which costs
+// several times as much even if each file has its own thread. Each partition keeps a logical log of
+// its own (own term, vote, indexes, truncation and recovery).
 //
 // Threads: everything runs on the shard's thread except WriteJob::Run, which may run on any thread
 // while the shard keeps appending. At most one job of each kind (write, sync, prepare) exists at a

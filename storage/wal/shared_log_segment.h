@@ -22,6 +22,9 @@ std::optional<uint64_t> SegmentNumber(std::string_view name);
 
 // Creates the segment under a temporary name and renames it, so that a segment always has its
 // header. This is slow and should run on a worker.
+//
+// The file is preallocated, and reads as zeros. `writes_zeros` also writes those zeros, so that
+// later syncs need not update the file's metadata.
 Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& directory,
                                             uint64_t bytes, const SegmentHeader& header,
                                             bool writes_zeros);

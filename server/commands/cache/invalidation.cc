@@ -1,4 +1,8 @@
 // CACHE.INVALIDATE: sweeps all partitions in steps, from the client's node.
+//
+// Each step deletes its keys with an ordinary DEL, or hides them. A version for each tag that
+// readers compare would answer sooner, but tracking clients, subscribers and Redis replicas would
+// not learn of the invalidation.
 #include <algorithm>
 #include <memory>
 #include <optional>

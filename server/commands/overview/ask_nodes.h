@@ -1,4 +1,7 @@
 // Puts a Question to this node and to all peers that can answer, in every view.
+//
+// No Raft group takes part, so the question is answered even in a cluster that has lost its
+// majority.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,8 @@
 // A cursor on the node that has opened it, and the requests by which any node reads it.
 //
+// A position in an index does not survive a failover or a move of slots, so a cursor holds keys or
+// finished rows instead.
+//
 // A reader peeks at entries until its page is complete, and only then advances the cursor. So a
 // read that fails on the way loses no row.
 #pragma once

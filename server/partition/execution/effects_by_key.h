@@ -2,9 +2,10 @@
 //
 // - The target of a move of slots can apply only effects on one key. A queue is too large to be
 //   copied again for each element.
-// - A replay reads the inputs of SUNIONSTORE and the like from their value files. If one is
-// damaged,
-//   the result is lost too, unless a peer has it (docs/internals/tiering.md).
+// - A replay reads the inputs of SUNIONSTORE and the like from their value files. If an input is
+//   damaged, the result is lost too, unless a peer has it. A partition without peers therefore logs
+//   the result. It does so even if the inputs are in memory, because a replay may have to rebuild
+//   them from older values on disk.
 #pragma once
 
 #include <span>

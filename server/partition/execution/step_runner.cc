@@ -70,7 +70,8 @@ size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
   return first;
 }
 
-// A full store must run such a transaction, and may lack the memory to copy what it removes.
+// A transaction that only trims or deletes needs no savepoint, unless values are on disk. A full
+// store must be able to run it, and may lack the memory to copy what it removes.
 bool OnlyTrims(const PartitionCall& call) {
   return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
     return step.command == nullptr || step.command->verb() == Verb::kTrim ||

@@ -169,7 +169,8 @@ inline raft::NodeId ReplicaIdOf(const PartitionHost& host) {
 }
 
 // For a stopping node that keeps its data. The replica leaves its group, and then concludes; see
-// CheckpointSchedule::Conclude.
+// CheckpointSchedule::Conclude. Its checkpoint then has every entry that it has acknowledged. A
+// cache must not continue from an older checkpoint, which would bring back deleted values.
 void ConcludeAlone(PartitionHost& host);
 
 // Counts the log entries that have not run yet. Returns UINT64_MAX while loading or indexing.

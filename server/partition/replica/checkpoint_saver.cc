@@ -161,7 +161,9 @@ bool CheckpointSaver::ReserveForRecords() {
   return false;
 }
 
-// The captures may always preserve as much as they leave free.
+// Sets the pace. If a value changes before the capture reaches it, its old version stays in memory
+// until then. The captures may preserve as much memory as they leave free. Beyond that they take
+// larger slices, and finally they make changes wait.
 void CheckpointSaver::SetPreserved(size_t bytes) {
   const size_t growth = bytes - std::exchange(preserved_bytes_, bytes);
   size_t total = bytes;

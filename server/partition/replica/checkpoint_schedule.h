@@ -61,7 +61,8 @@ class CheckpointSchedule {
   }
   // Whether the last checkpoint failed, ignoring aborted ones. It is retried until it succeeds.
   bool failed() const { return failed_; }
-  // Only a write can end a failure for lack of memory, by deleting the cause.
+  // A checkpoint that has failed for lack of memory does not stop writes, because only a write can
+  // delete the key that has caused the failure.
   bool stops_writes() const { return failed_ && !lacks_memory_; }
   uint64_t log_bytes_since() const { return retention_.log_bytes(); }
 

@@ -2,6 +2,9 @@
 // follower may have the last intact copies (docs/internals/tiering.md).
 //
 // It has missed writes, so a copy counts only if it has the checksum of the leader's record.
+//
+// Equal values can have different records, and the copy is then given up. Each replica has its own
+// order for the members of a hash table, and sorting them would slow down every checkpoint.
 #pragma once
 
 #include <map>

@@ -18,6 +18,8 @@ struct AllocatorMemory {
   uint64_t padding = 0;    // A part of `active`: jemalloc adds a page to each large allocation.
 };
 
+// Includes the program's code, although the kernel could drop those pages. If keys took that
+// memory, a full store would lose its room for work when the code runs again.
 uint64_t ResidentBytes();
 AllocatorMemory ReadAllocatorMemory();
 std::string_view AllocatorName();
@@ -29,8 +31,13 @@ void PurgeInBackground();
 void DropThreadCache();
 std::string DescribeAllocator();  // Returns the allocator's own report.
 
-// Finds the allocations that are worth moving. While it lives, the calling thread has no cache of
-// allocations, so a copy fills a hole in another slab, and the original's memory is free at once.
+// Finds the allocations that are worth moving. Redis adds a function for this to its own copy of
+// jemalloc. Debian's jemalloc lacks that function, so this class asks
+// experimental.utilization.query.
+//
+// While it lives, the calling thread has no cache of allocations, so a copy fills a hole in another
+// slab, and the original's memory is free at once. Containers can therefore move with plain malloc
+// and new.
 class SparseSlabs {
  public:
   SparseSlabs();

@@ -3,6 +3,9 @@
 // The event loop still finds the readable sockets. Operations never wait in the kernel: each call
 // returns with all its results, so closing a socket has nothing to cancel. The batch must outlive
 // its sockets. Use it only on its loop's thread.
+//
+// Without pipelining, a request's own system calls to receive and to send would be most of its
+// cost.
 #pragma once
 
 #include <array>

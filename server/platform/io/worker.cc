@@ -13,6 +13,7 @@
 namespace server {
 namespace {
 
+// A nice value leaves the thread some time on a busy machine. SCHED_IDLE could starve a backup.
 constexpr int kBackgroundNice = 10;
 
 }  // namespace

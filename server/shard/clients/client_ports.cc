@@ -71,6 +71,8 @@ void ClientPorts::LimitWindows() {
 
 void ClientPorts::Steer() {
   if (loop_.state().shards == 1) return;
+  // A command that crosses threads costs two wake-ups. While most commands are for the home shard,
+  // it therefore gets all new connections. Existing connections stay where they are.
   for (const auto& listener : listeners_) listener->PreferFirst(loop_.state().ServesOnHomeShard());
 }
 

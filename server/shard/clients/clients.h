@@ -49,6 +49,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void LimitMemory();
   MessageBacklog& backlog() { return backlog_; }
   // Lets throttled connections read again: 64 KiB a tick while memory is critical, else all.
+  // Without throttling, clients could write faster than eviction and defragmentation free memory.
   void ReleaseThrottled();
   bool has_throttled() const { return !throttled_.empty(); }
   // While a script blocks the event loop.

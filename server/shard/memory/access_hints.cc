@@ -19,7 +19,9 @@ bool EvictsByUse(const Settings& settings) {
          order == Order::kFrequency || order == Order::kDensity;
 }
 
-// A key that is read often is hinted often, so a few reads find the hottest values over time.
+// A follower's own reads say nothing about which values are hot, so it loads a sample of its
+// leader's hints. A key that is read often is hinted often, so a few reads find the hottest values
+// over time.
 void WarmSome(PartitionHost& host, std::string_view hints) {
   constexpr size_t kKeysBetweenReads = 64;
   size_t count = 0;

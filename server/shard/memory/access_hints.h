@@ -1,5 +1,8 @@
-// Tells followers which keys their leader's clients read, so that a new leader knows what to evict.
-// See storage/keyspace/access_recorder.h. Hints bypass the log, and their rate is limited.
+// Tells followers which keys their leader's clients read. Followers see only writes, so a new
+// leader would otherwise evict keys that are read often. See storage/keyspace/access_recorder.h.
+//
+// Hints bypass the log, so that reads cause no disk traffic. Their rate is limited, and the hints
+// beyond it are dropped.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,11 @@
 // Keeps a shard's partitions within the budgets of the nodes that hold them, and evicts what
 // commands have not evicted (docs/internals/memory.md).
 //
-// Several partitions share a budget by a plan (memory/cluster/memory_plan.h). A single partition
-// has a fixed limit (memory/cluster/memory_level.h).
+// Several partitions share a budget by a plan (server/cluster/memory/memory_plan.h). A single
+// partition has a fixed limit (server/cluster/memory/memory_level.h).
+//
+// Partitions that other nodes lead shrink only after those nodes have received this node's next
+// announcement. Until then this node can exceed its budget.
 #pragma once
 
 #include <atomic>

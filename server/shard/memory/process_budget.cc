@@ -30,9 +30,14 @@ uint64_t ProcessBudget::DemandOf(const Sample& sample) {
   return bytes - std::min({bytes, sample.temporary, sample.limit / 32});
 }
 
-// Eviction leaves holes, and the process shrinks only when defragmentation has closed them. To
-// charge the holes at once would therefore evict everything. The budget stays between two bounds,
-// one with the holes and one without, and sinks slowly while the process is too large.
+// Eviction leaves holes, and the process shrinks only when defragmentation has closed them. A
+// budget of "the target minus everything but keys" would therefore fall with each eviction, until
+// no key is left. Instead the budget stays between two bounds:
+//
+//   - `without_waste` counts holes and free pages as available. The budget falls to it at once,
+//     unless memory is being copied, freed or replayed.
+//   - `with_waste` counts them as used. The budget sinks slowly towards it while the process is
+//     above the target, and rises with it.
 uint64_t ProcessBudget::Update(const Sample& sample) {
   constexpr int64_t kSinkMs = 2000;  // The budget sinks by the excess in this time.
   const auto elapsed_ms = static_cast<int64_t>(
@@ -52,7 +57,8 @@ uint64_t ProcessBudget::Update(const Sample& sample) {
     bytes_ -= std::min(excess, target / 16) * elapsed_ms / kSinkMs;
   }
   if (sample.replaying) {
-    // The holes keep `with_waste` low, so nothing else would take back a passing dip.
+    // A replay fragments the heap, which keeps `with_waste` low. Restore the budget here, or a
+    // brief drop would last until the holes are closed.
     bytes_ = std::max(bytes_, without_waste);
   } else if (!sample.copying && !sample.freeing) {
     bytes_ = std::min(bytes_, without_waste);

@@ -47,7 +47,8 @@ class ProcessBudget {
 
   // The resident memory at which a full server settles.
   static uint64_t TargetOf(uint64_t limit) { return limit - limit / 16; }
-  // Keys are not the cause below this, and one node's trouble must not empty the cluster.
+  // The lowest budget for keys. If less is left, something else has taken the memory. Evicting more
+  // would not help, and would empty the partitions on all their replicas.
   static uint64_t FloorOf(uint64_t limit) { return TargetOf(limit) / 8 + 1; }
   // How far a store may pass its limit while it runs large work.
   static uint64_t OverdraftOf(uint64_t limit, uint64_t available);

@@ -1,5 +1,9 @@
 // The process's base::MemoryBudget (docs/internals/process-memory.md). It grants what fits beside
 // the measured memory and the reserved bytes that are not written yet. Any thread may use it.
+//
+// Here a cache is a server that can make room, by evicting keys or by dropping values that are on
+// disk (Conditions::evicts). A store cannot, so it keeps more memory free, and lends some memory
+// above the limit to work that will soon free it again.
 #pragma once
 
 #include <array>

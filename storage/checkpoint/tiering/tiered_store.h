@@ -5,6 +5,11 @@
 //
 // A checkpoint's info lists its files. A file is removed once no checkpoint lists it and nothing
 // shares it.
+//
+// Rows and value files form one store, so no value is written for tiering alone. RocksDB itself is
+// too costly for values of some kilobytes that are overwritten. Its compaction writes each value
+// several times as often as value files do, and so does the garbage collection of its blob files.
+// Value files need more disk space in return.
 #pragma once
 
 #include <atomic>

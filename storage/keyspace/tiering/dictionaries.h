@@ -1,6 +1,11 @@
 // Gives each kind of value in a keyspace one dictionary, and replaces it when the data has changed
 // (docs/internals/compression.md). A kind is a type with a frequent prefix, or with all others. A
 // prefix for which no dictionary pays shares that of the others.
+//
+// At rest, all values of a kind share one dictionary, which was trained on a uniform sample of
+// them. A new replica or a restart draws a similar sample, and so needs about the same memory. A
+// dictionary for each period of writes would compress better, but a load goes in the order of
+// hashes and could not find those periods again. The data might then no longer fit.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,8 @@
 // One search index over the keys of one partition. It holds no pointer into the keyspace, and its
 // owner tells it of every change.
 //
+// Work is counted in estimated units and never timed, so that a simulation repeats exactly.
+//
 // A query runs in short steps, between which keys may change. A key that is in the table during
 // all steps is considered exactly once, and no key is considered twice.
 #pragma once

@@ -12,7 +12,8 @@ namespace {
 using Type = queries::Condition::Type;
 using Match = queries::Term::Match;
 
-// The entries of the dictionary that the patterns of a query may visit.
+// The entries of the dictionary that the patterns of a query may visit. A pattern that needs more
+// is compared with each document's terms instead, so that no match is cut off.
 constexpr size_t kExpansionsMax = 4096;
 constexpr uint64_t kExpansionWork = 1000;  // A long entry counts as several.
 

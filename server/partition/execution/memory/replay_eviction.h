@@ -2,7 +2,12 @@
 // (docs/internals/storage.md#data-that-does-not-fit).
 //
 // These evictions are not logged, so an absent key may be one that the log's next effect changes.
-// Such an effect is therefore omitted, and its other keys are evicted too.
+// Such an effect is therefore omitted, and its other keys are evicted too. Otherwise an effect such
+// as HSET would re-create the key with only a part of its value.
+//
+// After the first such eviction, the server takes no checkpoint before the end of the log, and
+// serves no client before that checkpoint. Otherwise a crash could bring back a part of a value, or
+// an evicted key that a client has deleted since.
 #pragma once
 
 #include "server/call/cold_values.h"

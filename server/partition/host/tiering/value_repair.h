@@ -2,7 +2,8 @@
 // reads each again, and asks the peers for it. If neither helps, the key becomes unreadable.
 //
 // A peer's key replaces this replica's only if both reflect the same changes: the replica stands at
-// the log position of the answer, or has passed it without a change to the key.
+// the log position of the answer, or has passed it without a change to the key. So each key can
+// come from another peer, and a leader goes on leading while it is repaired.
 #pragma once
 
 #include <cstdint>
