@@ -5,6 +5,9 @@
 //   everysec, no   The shard writes at the end of the event loop iteration, before it replies. With
 //                  everysec one worker syncs each second, and another writes during the sync.
 //
+// Syncs never run on the event loop. That would save wake-ups, but a hanging disk would then stop
+// the whole shard.
+//
 // It owns no threads. Blocking work goes to executors, so the simulator can run it.
 #pragma once
 
