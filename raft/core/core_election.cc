@@ -13,6 +13,9 @@ bool Core::MayCampaign() const {
 
 // How long a confirmed round lets a leader answer reads, counted from when it was sent. It must be
 // equal on all nodes, because a voter that suspects the leader waits only 10/9 of it.
+//
+// The lease is a tenth shorter than the followers' promise not to vote, because the clocks of two
+// machines may run at different rates.
 uint64_t Core::ReadLeaseMs() const { return options_.election_timeout_ms * 9 / 10; }
 
 // True while a leader that we answered may hold a lease that depends on us. This counts from when
@@ -55,8 +58,9 @@ uint64_t Core::CampaignRank() const {
   return std::min<uint64_t>(rank, 3);
 }
 
-// The suspicion may be wrong, so wait for the leader's lease, but skip the rest of the randomised
-// timeout. Voters campaign in rank order to avoid a split vote.
+// Shortens the election timeout to the end of the leader's lease. An earlier election would be
+// unsafe: the suspected leader may be merely cut off, and still serve reads under that lease.
+// Voters campaign in rank order to avoid a split vote.
 void Core::Suspect(NodeId node) {
   if (node != leader_ || role_ != Role::kFollower || !heard_ || suspected_) return;
   suspected_ = true;

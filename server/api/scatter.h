@@ -1,5 +1,8 @@
 // Asks several partitions under one map of the slots (docs/internals/slots.md). A subclass supplies
 // the requests and merges the replies. Create it with make_shared, and call Run.
+//
+// Under two maps, a key that moves could count twice or not at all. So if a step is misrouted, all
+// replies are dropped, and the work starts again under the next map.
 #pragma once
 
 #include <cassert>

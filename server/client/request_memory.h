@@ -1,5 +1,9 @@
 // Reserves the memory of a session's large requests and of their copies, from before they are read
-// until they are answered (docs/internals/sessions.md).
+// until they are answered.
+//
+// Half-read requests could fill the memory, and then wait for each other. A request of up to a few
+// megabytes therefore reserves all its memory at once. While memory is short, only one larger
+// request of the process may grow, and a slow sender loses that priority.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,11 @@
-// Shares a thread's time among its sessions (docs/internals/sessions.md, "Overload").
+// Shares a thread's time among its sessions, so that timers and peers are served under overload.
 //
 // Commands run as they arrive until they have used the time of the event loop iteration. Sessions
-// then wait here, and the one that has run least goes first: start-time fair queuing.
+// then wait here, and the one that has run least goes first: start-time fair queuing. A light
+// client thus overtakes the greedy ones.
+//
+// A single command is never interrupted. Calls from other threads and nodes do not wait here, and
+// only the flow control of their sessions bounds them.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,8 @@
 // Everything outside a client session that it uses. None of it does I/O for the session.
+//
+// A session calls its partitions itself, so a partition on the same shard runs a command straight
+// from the read buffer. If the session returned each command to its owner instead, the command
+// would have to be copied.
 #pragma once
 
 #include <cstdint>

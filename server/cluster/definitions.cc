@@ -95,6 +95,8 @@ void Definitions::Tick(uint64_t monotonic_ms, bool leads, raft::Index control_in
   now_ms_ = monotonic_ms;
   if (began_ms_ == 0) began_ms_ = now_ms_;
   if (!known_ && has_copy_ && now_ms_ - began_ms_ >= kCopyAfterMs) MarkKnown();
+  // The leader's node polls the group, so that a change spreads even if its author dies before it
+  // has announced the new revision.
   const bool polls = leads && (control_index == 0 || control_index != current_at_index_);
   const bool wants = !known_ || !confirmed_ || polls || announced_ > all_->revision;
   if (reading_ && now_ms_ - asked_ms_ >= read_timeout_ms_) {

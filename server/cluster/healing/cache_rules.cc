@@ -13,6 +13,8 @@ namespace {
 
 // With fewer voters, the death of one would end all leases.
 constexpr size_t kLeaseVotersMin = 3;
+// An heir leads in a term far above those of the old group, so that late reports of the old leader
+// are ignored.
 constexpr raft::Term kTermsPerRestart = 1 << 20;
 
 uint64_t NextRevision(const Round& round) { return round.registry().revision + 1; }
@@ -147,6 +149,9 @@ class CacheRestarts {
       const bool further = heir == raft::kNobody || state->last > remains->survivors.at(heir)->last;
       if (further && IsInEveryQuorum(replica, state->members)) heir = replica;
     }
+    // A replica that is in every quorum has every committed entry. It needs no fence, because
+    // Core::LeadAlone waits until the old leader's read lease has ended. So this case also applies
+    // if only the link between two replicas is cut.
     if (heir != raft::kNobody) return Restart(partition, heir, "from its replica on ");
     if (remains->gone.empty() || MayElect(partition, *remains)) return;
     for (const auto& [replica, state] : remains->survivors) {

@@ -1,5 +1,8 @@
 // One node's part in healing: it measures how long members have been missing, holds the node's
 // lease, and reports what the cluster does. The decisions are in rebuild_rules.h and cache_rules.h.
+//
+// Every node measures, and not only the controller, so that a change of the control group's leader
+// does not restart the wait for heal-after.
 #pragma once
 
 #include <cstdint>

@@ -69,6 +69,9 @@ struct NodeRoom {
 
 // A lost replica has acknowledged no entry beyond `last`, and never will. That stays true when the
 // replica is wiped.
+//
+// A node knows this after a warm stop, if only the replica's checkpoint is damaged, and if it loses
+// a follower without a log while it runs. After a crash without a log, it does not.
 struct LogEnd {
   Generation generation = 0;
   raft::Position last;

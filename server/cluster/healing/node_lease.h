@@ -1,6 +1,13 @@
 // The leases without which no node of a cache serves (docs/internals/healing.md). A node holds one
 // while a majority of the control group's voters has recently granted it. This class is both sides:
 // it asks for this node, and grants to the others. It does no I/O and has no clock.
+//
+// A group of one replica needs no other node's consent to serve. Before the controller restarts
+// such a partition elsewhere, it must know that the old replica has stopped. The end of that node's
+// lease is the proof.
+//
+// Each voter grants leases by itself, without the control group's leader or log. The death of that
+// leader therefore stalls no other node.
 #pragma once
 
 #include <cstdint>

@@ -34,8 +34,9 @@ class CommandServices {
   virtual void BeginRemoteCall(const PartitionCall& /*call*/) {}
   virtual void EndRemoteCall(const PartitionCall& /*call*/, const KeyCounts& /*lookups*/,
                              std::string_view /*reply*/, const BlockRequest* /*block*/) {}
-  // The bytes that a partition of that size may gain on its fullest node, including OverdraftOf and
-  // disregarding maxmemory. This shard must lead it.
+  // The bytes that a partition of that size may gain on its fullest node, including OverdraftOf. It
+  // disregards maxmemory, which would otherwise stop a move of slots halfway. This shard must lead
+  // the partition.
   virtual uint64_t RoomOnReplicas(uint32_t /*partition*/, uint64_t /*bytes*/) { return UINT64_MAX; }
   virtual RedisReplicas FindRedisReplicas() { return RedisReplicas::kNone; }
   // Returns what Publish would.

@@ -5,6 +5,9 @@
 // the marker. It then scans its keys in slices while commands continue.
 //
 // A marker is an effect in a reserved database, so no client can send one.
+//
+// Each replica has its own hash seed, and thus its own order of keys. Replicas therefore compare
+// ranges of slots, and not ranges of buckets.
 #pragma once
 
 #include <cstdint>

@@ -7,6 +7,10 @@
 // borrowed_arguments.h, kPositionMarker).
 //
 // An effect is most often the command as the client sent it, so logging it is one copy.
+//
+// The log holds effects, and not the commands that caused them, as in Amazon MemoryDB. A follower
+// therefore never runs a script or repeats a decision of its leader. That saves its CPU, and keeps
+// different versions in agreement during a rolling upgrade.
 #pragma once
 
 #include <cstdint>

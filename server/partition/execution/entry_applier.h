@@ -1,4 +1,7 @@
 // Applies log entries that this replica has not executed itself, and collects their receipts.
+//
+// Values are copied from the entry into the keyspace. An entry holds many values, so a key that
+// pointed into the entry would keep all of them in memory.
 #pragma once
 
 #include <cstdint>

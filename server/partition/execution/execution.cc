@@ -427,6 +427,9 @@ void Execution::OnNested(const Command& command, uint64_t ticks, std::string_vie
                         : services_.OnNested(command, ticks, error);
 }
 
+// A message leaves when its script or transaction has run, and does not wait for the commit.
+// Otherwise the crash of a leader would lose the messages of entries that its successor commits.
+// The price is that a command that is repeated publishes again.
 int64_t Execution::Publish(ChannelKind kind, std::string_view channel, std::string_view message) {
   if (savepoint_ != nullptr) return savepoint_->messages().Add(kind, channel, message);
   return services_.Publish(kind, channel, message);

@@ -44,7 +44,7 @@ class HazardTable {
 };
 
 // Tells for how long, at least, a leader's keys have been unchanged. It maps recent log indexes to
-// times, and HazardTable maps keys to indexes (docs/internals/transactions.md).
+// times, and HazardTable maps keys to indexes. CommandBatcher says what the ages prove.
 class WriteTimes {
  public:
   // The leader of `term` serves, and has executed all entries up to `index`.

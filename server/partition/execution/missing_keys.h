@@ -3,6 +3,10 @@
 //
 // All other keys stay as the log says. So an effect that uses a missing key is omitted, and its
 // other keys become missing too. KeyRestorer gets them from a peer.
+//
+// A deposed leader keeps its keyspace, because its successor usually commits the same entries. An
+// undo log could take back the other entries too, but every write would pay for it. Fetching the
+// keys costs nothing until entries are truncated.
 #pragma once
 
 #include <set>

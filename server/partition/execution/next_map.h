@@ -1,4 +1,8 @@
 // What the sender of a command does after Outcome::Status::kMisrouted.
+//
+// A command carries the epoch under which it was routed, and a partition returns the commands of
+// older epochs. Checking the epoch instead of each key's slot costs one comparison, and also covers
+// commands without keys, such as FLUSHALL.
 #pragma once
 
 #include <cstdint>

@@ -3,6 +3,10 @@
 // The leader runs the read as always, and sends a voucher in place of the reply. The follower runs
 // the read again only if the voucher shows that its keys are as the leader has seen them. So the
 // client gets the leader's reply, with all its guarantees.
+//
+// The follower could answer alone only if it waited for each commit and knew the leader's locks.
+// Because the leader runs the read, locks, leases, expiry, eviction and statistics need no special
+// case, and only the large reply stays off the network.
 #pragma once
 
 #include <cstddef>

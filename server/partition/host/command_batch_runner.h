@@ -1,5 +1,9 @@
 // Runs the batches that reach a shard, like a client's pipeline (command_batch.h). The results that
 // need not wait leave at once, and the others when their partition's gate opens.
+//
+// A command that would have to wait is declined, and its sender repeats it as a call or in a
+// transaction. So batches need none of the queues, records of refusals and receipts that calls
+// have.
 #pragma once
 
 #include <array>

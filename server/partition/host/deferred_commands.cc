@@ -206,6 +206,8 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
     return command.answer(Outcome::Misrouted());
   const bool may_wait = kind == Kind::kLock && !has_waited;
   if (may_wait && lock_queue_.Delay(command, *request, partition_.state().slow_ms())) return;
+  // This step fails instead of waiting. The transaction may be prepared on other partitions, where
+  // its locks cannot be revoked, so a wait could end in a deadlock.
   if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
     return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
   const bool runs_work = kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish;

@@ -1,4 +1,12 @@
 // The transactions that hold locks on a partition's leader.
+//
+// Until a transaction is prepared, its locks exist only in this table, and may be revoked. That has
+// three advantages over logging them first:
+//
+// - A conflict, a changed watched key and a transaction that only reads cost no log entry.
+// - An abort needs no record and no clock. Once the decider has dropped the locks, no commit has a
+//   valid ticket.
+// - A script can lock further keys as it finds them.
 #pragma once
 
 #include <cstdint>

@@ -128,6 +128,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
       EndWatches(request.lock.watches);
       break;
   }
+  // The coordinator acts on the reply, so the reply must wait until the step's entry is committed.
   if (logs) gate.index = partition_.entry().last_write();
   out = EncodeStepReply(reply);
   return gate;

@@ -14,6 +14,8 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   if (begins && value.exists()) Drop(piece.name);  // An earlier attempt has left it.
   const uint64_t room =
       partition_.services().RoomOnReplicas(partition_.id(), partition_.keyspace().charged_bytes());
+  // The first piece asks for the whole value, so that a value that cannot fit is refused before it
+  // has been sent.
   const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
   if (needed > room || !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite,
                                           needed + value.BytesToEndRecord()))

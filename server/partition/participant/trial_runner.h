@@ -1,5 +1,9 @@
 // Runs the operations of a transaction on the large values that it has locked, and undoes them at
 // once. So the log, checkpoints and other clients never see them.
+//
+// The participant thus keeps no state between two trials but the lock. Each trial first applies the
+// effects of the key's earlier operations again, and the work that finally commits consists of
+// ordinary effects.
 #pragma once
 
 #include <cstdint>

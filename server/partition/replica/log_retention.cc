@@ -291,6 +291,7 @@ void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   if (log_holds_.empty() && (had_holds || held_log_bytes_ != 0)) ReleaseLog();
 }
 
+// Whole segments count, because one retained entry keeps its segment and all later ones on disk.
 bool LogRetention::MayHoldLog(raft::Index index) const {
   return !has_log() || HasRoomFor(log_->SegmentBytesAbove(state_.id(), index));
 }

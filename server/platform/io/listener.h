@@ -50,6 +50,9 @@ class Listener {
   // Takes no new clients from the first call on, and returns whether the listener is closed. It
   // stays open briefly for handshakes that have begun: after a reset, a client would not know the
   // outcome of its command.
+  //
+  // Each shard closes its own listener. While only some listeners of a port refuse clients, the
+  // kernel drops a part of the SYNs, and those clients repeat theirs after a second.
   bool Close();
   ~Listener();
 

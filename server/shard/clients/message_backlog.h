@@ -1,5 +1,8 @@
-// Bounds the unsent messages, invalidations and MONITOR lines of a shard's clients
-// (docs/internals/sessions.md, "Bursts of messages").
+// Bounds the unsent messages, invalidations and MONITOR lines of a shard's clients.
+//
+// There are two steps. First, the commands that may cause messages wait, so that clients that do
+// read can catch up with a burst. If the backlog still grows, the clients with more than the
+// average are closed.
 #pragma once
 
 #include <cstdint>

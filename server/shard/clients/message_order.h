@@ -1,6 +1,13 @@
 // Puts the Pub/Sub messages that reach a node in the order in which they were published. It holds a
 // message that is early, and drops one that has been overtaken. It does no I/O and has no lock.
-// See "The order of messages" in docs/internals/sessions.md.
+//
+// Two things could change the order:
+//
+// - A sender's new connection may overtake its old one. So each sender numbers its messages.
+// - A new leader's messages may overtake those of the former leader. So a leader stamps its
+//   messages with its term, and tells all nodes when that term has ended. Messages of the next term
+//   wait for that end, but only briefly, because the former leader may be dead. Messages of earlier
+//   terms are dropped from then on.
 #pragma once
 
 #include <cstdint>

@@ -265,6 +265,8 @@ void Replicas::FlushHost(PartitionHost& host) {
 void Replicas::Tick() {
   if (topology_ != loop_.state().topology) FollowTopology();
   const bool has_lease = loop_.monotonic_ms() < lease_end_ms_;
+  // Without a lease, this node's partitions may continue elsewhere, and it would miss the changes
+  // of the keys that its clients have cached.
   if (std::exchange(had_lease_, has_lease) && !has_lease) InvalidateTrackedKeys();
   const bool deaf = loop_.shared().busy.IsDeaf(loop_.monotonic_ms(), deafness_seen_);
   if (std::exchange(deaf_, deaf) || deaf) {

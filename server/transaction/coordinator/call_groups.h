@@ -1,6 +1,6 @@
 // Starts the transactions of a coordinator's calls. Scripts and pops that name the same key wait
 // for each other here instead of at that key's lock, and then run as one transaction. A hot key is
-// thus locked and committed once for all of them (docs/internals/transactions.md).
+// thus locked and committed once for all of them.
 #pragma once
 
 #include <cstdint>

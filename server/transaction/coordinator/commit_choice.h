@@ -13,6 +13,9 @@ std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
                                       const CoordinatorEnvironment& env);
 
 // Whether the decider should prepare together with the other writers, and not commit after them.
+//
+// That saves a round, and CockroachDB calls it a parallel commit. The price is that the decider
+// logs its work in the ledger too, and that a failure takes a further round to withdraw.
 bool MayCommitInOneRound(const ByPartition<Work>& work, uint32_t decider,
                          const CoordinatorEnvironment& env);
 

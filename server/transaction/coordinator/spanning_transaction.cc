@@ -250,6 +250,8 @@ void SpanningTransaction::OnWithdrawn() {
 void SpanningTransaction::OnDecided(Replies replies) {
   const Status status = replies.at(*decider_).status;
   const uint64_t ticket = replies.at(*decider_).ticket;
+  // A decider that has committed and then forgotten its decision also answers kAborted. So the
+  // abort is certain only if the decider still held our ticket, or if it cannot have forgotten yet.
   const bool was_open = ticket != 0 && ticket == shares_[*decider_].ticket;
   if (status == Status::kAborted &&
       (was_open || !MayBeForgotten(commit_sent_, context_.env.time))) {

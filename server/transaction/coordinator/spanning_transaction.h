@@ -136,6 +136,8 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
   const uint64_t map_version_;
+  // All attempts share it, so a transaction that keeps losing its locks becomes the oldest, and
+  // wins. A wrong clock changes only which transaction wins.
   const Rank rank_;
   uint64_t began_slow_ms_;  // Or when its last wait for memory ended.
   int attempts_ = 0;

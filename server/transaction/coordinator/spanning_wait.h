@@ -1,5 +1,8 @@
 // A blocking command on keys of several partitions. While it finds nothing, it waits at each of
 // them without locks. Then it runs again, and waits on if another client was faster.
+//
+// The waits take no element, and only the transaction does. Otherwise two partitions could each
+// remove an element for a client that can have only one.
 #pragma once
 
 #include <cstdint>

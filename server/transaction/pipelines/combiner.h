@@ -1,6 +1,10 @@
 // Serves the waiting runs of a shard's clients as one transaction, in which they run one after
 // another. That is group commit: each partition prepares once for all of them, and a hot key is
 // locked once (docs/internals/transactions.md).
+//
+// The commands of a run need no values from other partitions, so each partition can run its share
+// by itself. The transaction is atomic, which keeps each client's commands in order across
+// partitions.
 #pragma once
 
 #include <cstdint>

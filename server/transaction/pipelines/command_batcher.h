@@ -2,7 +2,16 @@
 // of the event loop iteration. What a batch declines, it sends as calls, which can wait.
 //
 // Reads in several partitions count as one read if the ages of their keys show that all values were
-// current at one instant (docs/internals/transactions.md).
+// current at one instant:
+//
+// 1. Each leader reports the age of the keys: for how long, at least, they have been unchanged. If
+//    every age exceeds the round trip, all values were current when the round began. Only durations
+//    are compared, so the clocks of the nodes need not agree.
+// 2. Otherwise a second round asks whether the keys have changed since the first.
+// 3. If they have, or if a key has a write lock, the reads take locks. So no read starves.
+//
+// Such a read never sees half a transaction, because a transaction holds each write lock from
+// before its decision until its work has run.
 #pragma once
 
 #include <cstdint>

@@ -132,6 +132,8 @@ class CommandRun {
   uint64_t map_version() const { return map_version_; }  // The slots and portions are of that map.
   // Whether its portions must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }
+  // A combined transaction names no client, so its participants could not track the keys that a
+  // client has read.
   Way way() const { return options.caller.tracks ? Way::kAlone : way_; }
 
   const Command& CommandOf(const Portion& portion) const {

@@ -1,5 +1,8 @@
 // Answers SCAN, KEYS and DBSIZE in a workspace from the pages of the partitions, corrected by what
-// the run has changed (docs/internals/transactions.md). The cursors are those of a plain SCAN.
+// the run has changed. The cursors are those of a plain SCAN.
+//
+// A page is read under a lock on its whole partition, because no lock on a key could keep other
+// clients from adding keys to the page.
 #pragma once
 
 #include <cstdint>

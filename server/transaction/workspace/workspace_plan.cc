@@ -1,4 +1,7 @@
 // See MakeWorkspacePlan. A run that has guessed is repeated once what it lacked has been fetched.
+//
+// All runs of an attempt get the same time and random numbers, so a script takes the same path as
+// far as it had the right data. Only a run without guesses commits.
 #include <algorithm>
 #include <cassert>
 #include <cstdint>

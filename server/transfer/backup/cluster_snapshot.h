@@ -1,6 +1,11 @@
 // Gathers checkpoints of all partitions that show one moment, from their leaders
 // (docs/internals/psync.md). One object makes one attempt. The leaders keep the checkpoints for as
 // long as it exists.
+//
+// A checkpoint holds the state at its beginning, so the partitions are locked only while their
+// checkpoints begin. Writes wait for three round trips, whatever the size of the data. An earlier
+// round of checkpoints leaves few changed keys for these, so that few values must be copied when
+// writes continue.
 #pragma once
 
 #include <cstdint>

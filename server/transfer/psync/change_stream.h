@@ -1,5 +1,8 @@
 // One replication id's stream: the committed entries of the partitions that own a fixed set of
 // slots, merged as they reach the home shard, and the published messages.
+//
+// Redis addresses the stream by byte offsets, and those count keep-alives and messages that no log
+// has. Each node therefore numbers its own stream, under an id that ends with the process.
 #pragma once
 
 #include <cstdint>

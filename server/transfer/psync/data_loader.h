@@ -3,6 +3,9 @@
 // The new keys bypass the log. They become a full checkpoint at the log's last index, so a crash
 // leaves either the old data or the new. The old keys leave memory first, and return from their own
 // checkpoint if the load fails.
+//
+// Logging the keys would write them twice, and a crash would leave a part of them. But followers
+// get no keys that bypass the log, so a cluster cannot load data in this way.
 #pragma once
 
 #include <cstdint>

@@ -2,6 +2,8 @@
 //
 // Only one chunk is under way at a time. A slow replica therefore costs only the part of the shared
 // backlog that it keeps in memory.
+//
+// The replica stays an ordinary ClientSession, so ACLs, TLS and CLIENT KILL apply to it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,8 @@
 // Applies a Redis master's commands to a single server. Each log entry ends with the position that
 // it reaches, so data and position agree after any crash.
+//
+// The commands run through the ordinary handlers, and log their effects. Nothing expires or is
+// evicted meanwhile, because the master decides that and sends the deletions.
 #pragma once
 
 #include <cstdint>

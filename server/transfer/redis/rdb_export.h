@@ -1,5 +1,8 @@
 // Converts checkpoints to an RDB file. It reads no keyspace, so it runs on any thread and does not
 // delay commands.
+//
+// The event loop pays only for the checkpoint, which writes the keys that have changed. Writes
+// during the conversion need no copies. The price is that the checkpoint is read from disk again.
 #pragma once
 
 #include <atomic>
@@ -42,6 +45,9 @@ struct ExportOptions {
 };
 
 // Writes the keys of all checkpoints to an empty file. Returns its size.
+//
+// It needs a file and not a stream, because it fills in counts and types that are known only
+// afterwards.
 storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportOptions& options,
                                     storage::File& file, ExportProgress& progress);
 

@@ -1,4 +1,7 @@
 // Walks the keys of all databases in slices. The keyspace may change between them.
+//
+// Keys are stored in hash order and not by slot, so finding the keys of some slots takes a walk
+// over all keys.
 #pragma once
 
 #include <algorithm>

@@ -116,6 +116,8 @@ void SlotKeeper::AfterCommit(const std::function<void()>& then) {
                               }));
 }
 
+// Reports the move once its decision is committed. Nodes pass it on to each other at once, so that
+// no client waits until the control group has recorded it.
 void SlotKeeper::Announce() {
   const discovery::SlotEpoch epoch = state().slot_record().epoch;
   if (announced_ == epoch) return;

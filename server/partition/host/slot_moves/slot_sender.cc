@@ -186,6 +186,9 @@ void SlotSender::SubmitStep(const StepRequest& step, OnOutcome answer) {
 
 // The lock has the lowest rank, so it revokes the locks of transactions that are not prepared, and
 // waits for the others. While it waits, no transaction gets new locks.
+//
+// So no transaction holds a lock here when the slots leave. If the target stops answering, the lock
+// expires, and the partition serves again.
 void SlotSender::Lock() {
   constexpr uint64_t kStuckMs = 200;
   if (env_.deferred.participant().HasPreparedFor(kStuckMs)) return Pause(kRepeatChunkMs);

@@ -1,5 +1,8 @@
 // The search indexes of a file or master, as its records and commands define them. All words are
 // untrusted. A definition that FT.CREATE refuses is noted, and never keeps the keys from arriving.
+//
+// Redis's records and commands become FT.CREATE and its relatives, so the ordinary parser alone
+// decides what is supported.
 #pragma once
 
 #include <map>

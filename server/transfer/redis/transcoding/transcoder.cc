@@ -76,6 +76,8 @@ class SpooledHash {
   uint64_t earliest_at_ = 0;
 };
 
+// A family reads its chunks in the order of its module's format, which is not the checkpoint's
+// order. So all chunks are collected first.
 class SpooledFamily final : private storage::StoredChunks {
  public:
   SpooledFamily(rdb::Output& out, Spool& spool, const storage::ValueHead& head)
