@@ -71,10 +71,6 @@ std::vector<Setting> ClusterRows() {
        "What clients see. `redis-cluster` answers `MOVED`. `forwarding` shows a cluster too, but "
        "every node accepts every command. `one-redis` hides the cluster; it is fixed at the start, "
        "and changes the defaults to `cluster-enabled yes` and `cluster-election-wait 3000`."},
-      {"cluster-forward", When::kAnyTime, "no", BoolKind{&Settings::shown_cluster_forward},
-       "`yes` means `cluster-view forwarding`, unless the view is `one-redis`."},
-      {"cluster-standalone", When::kAtStart, "no", BoolKind{&Settings::shown_cluster_standalone},
-       "`yes` means `cluster-view one-redis`, with a default of `partitions 1`."},
       {"redis-cluster-port", When::kAtStart, "0",
        IntegerKind{&Settings::redis_cluster_port, 0, 65535},
        "Second port for clients, which shows Redis Cluster and answers `MOVED`. 0 means none. "

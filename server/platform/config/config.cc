@@ -14,7 +14,6 @@
 #include "server/platform/config/sources.h"
 #include "server/platform/config/suggestion.h"
 #include "server/platform/config/version.h"
-#include "server/platform/config/view_switches.h"
 
 namespace server {
 namespace {
@@ -57,6 +56,11 @@ bool IsDefault(const Setting& setting, const Settings& settings) {
   const std::string text(setting.default_text);
   (void)SetFromArguments(setting, Arguments(&text, 1), defaults);
   return FormatValue(setting, defaults) == FormatValue(setting, settings);
+}
+
+std::string Contradiction(std::string_view one, std::string_view other, const Settings& settings) {
+  return "'" + FormatLine(*FindSetting(one), settings) + "' contradicts '" +
+         FormatLine(*FindSetting(other), settings) + "'";
 }
 
 int64_t ClampHz(int64_t hz) { return std::clamp<int64_t>(hz, 1, 500); }  // As Redis does.
@@ -194,19 +198,13 @@ std::string Config::SettleGrowth(const SettingValues& of_cluster) {
   }
   settings_.cluster_enabled = true;
   if (settings_.partitions_auto && !has_founders) settings_.partitions = 1;
-  const ClusterView given_view = settings_.cluster_view;
-  settings_.cluster_view = ClusterView::kOneRedis;
+  if (!is_given("cluster-view")) settings_.cluster_view = ClusterView::kOneRedis;
   for (const auto& [name, value] : of_cluster) {
     const Setting* const setting = FindSetting(name);
     if (setting == nullptr) return "the cluster has an unknown setting '" + name + "'";
     if (is_given(name)) continue;
     const std::string fault = SetFromArguments(*setting, Arguments(&value, 1), settings_);
     if (!fault.empty()) return "the cluster's '" + name + "': " + fault;
-  }
-  if (is_given("cluster-view") || is_given("cluster-standalone") || is_given("cluster-forward")) {
-    settings_.cluster_view = given_view;
-  } else {
-    ShowViewInSwitches(settings_);  // SettleView reads them.
   }
   return {};
 }
@@ -257,39 +255,16 @@ void Config::UseCacheDefaults() {
   }
 }
 
-// cluster-standalone and cluster-forward also choose the view. As for any setting, a later source
-// overrides an earlier one, but one source must not contradict itself.
 std::string Config::SettleView() {
-  const auto origin = [this](std::string_view name) { return OriginOf(*FindSetting(name)); };
-  const Origin view_origin = origin("cluster-view");
-  if (view_origin == Origin::kDefault) settings_.cluster_view = ViewOfSwitches(settings_);
-  if (settings_.shown_cluster_standalone != settings_.one_redis()) {
-    if (origin("cluster-standalone") == view_origin)
-      return Contradiction("cluster-view", "cluster-standalone", settings_);
-    if (origin("cluster-standalone") > view_origin)
-      settings_.cluster_view = ViewOfSwitches(settings_);
-  }
-  const bool has_one_partition = settings_.shown_cluster_standalone;
-  settings_.shown_cluster_standalone = settings_.one_redis();
-  if (ContradictsForward(settings_)) {
-    if (origin("cluster-forward") == view_origin)
-      return Contradiction("cluster-view", "cluster-forward", settings_);
-    if (origin("cluster-forward") > view_origin) settings_.cluster_view = ViewOfSwitches(settings_);
-  }
-  ShowViewInSwitches(settings_);
   if (!settings_.one_redis()) return {};
-
-  if (origin("cluster-enabled") == Origin::kDefault) settings_.cluster_enabled = true;
-  if (has_one_partition && origin("partitions") == Origin::kDefault) {
-    settings_.partitions = 1;
-    // SettleGrowth sets the switch too, for a cluster that is to choose.
-    settings_.partitions_auto = origin("cluster-standalone") == Origin::kDefault;
-  }
+  const auto is_default = [this](std::string_view name) {
+    return OriginOf(*FindSetting(name)) == Origin::kDefault;
+  };
+  if (is_default("cluster-enabled")) settings_.cluster_enabled = true;
   // These clients do not retry, so the wait covers a lost machine and a split vote.
-  if (origin("cluster-election-wait") == Origin::kDefault) settings_.cluster_election_wait = 3000;
+  if (is_default("cluster-election-wait")) settings_.cluster_election_wait = 3000;
   if (settings_.cluster_enabled) return {};
-  return Contradiction(has_one_partition ? "cluster-standalone" : "cluster-view", "cluster-enabled",
-                       settings_);
+  return Contradiction("cluster-view", "cluster-enabled", settings_);
 }
 
 void Config::SettleCluster() {
@@ -401,15 +376,8 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   if (const std::string fault = FaultOfSecret(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("cluster-secret", fault));
   }
-  if (const std::string fault = SwitchView(named, settings_, changed); !fault.empty()) {
-    return tl::unexpected(ConfigSetError("cluster-view", fault));
-  }
-  if (changed.cluster_view != settings_.cluster_view) {
-    // Rewrite must not leave a line that contradicts the new view.
-    for (const std::string_view name : {"cluster-view", "cluster-forward"}) {
-      Origin& origin = OriginOf(*FindSetting(name));
-      if (origin != Origin::kDefault) origin = Origin::kConfigSet;
-    }
+  if (changed.one_redis() != settings_.one_redis()) {
+    return tl::unexpected(ConfigSetError("cluster-view", "'one-redis' is fixed at the start"));
   }
   changed.hz = ClampHz(changed.hz);
   settings_ = std::move(changed);

@@ -43,4 +43,7 @@ std::vector<Setting> SentinelRows();
 std::vector<Setting> DiscoveryRows();
 std::vector<Setting> FailoverRows();
 
+// removed_rows.cc
+std::vector<Setting> RemovedRows();
+
 }  // namespace server::setting_rows

@@ -33,6 +33,8 @@ std::span<const Setting> AllSettings() {
       all.insert(all.end(), topic.settings.begin(), topic.settings.end());
     }
     all.insert(all.end(), ForeignSettings().begin(), ForeignSettings().end());
+    const std::vector<Setting> removed = setting_rows::RemovedRows();
+    all.insert(all.end(), removed.begin(), removed.end());
     return all;
   }();
   return kAll;

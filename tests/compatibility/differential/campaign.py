@@ -100,7 +100,7 @@ def three_nodes(options: argparse.Namespace, *arguments: str) -> Deployment | No
     if options.one_redis:
         return kind.with_sentinel(options.binary, ["--save", "", "--threads", "2", *common], options.one_redis)
     if options.standalone:
-        return kind.with_sentinel(options.binary, ["--cluster-standalone", "yes", "--save", "", *common])
+        return kind.with_sentinel(options.binary, ["--save", "", *common])
     return kind.partitioned(options.binary, [*forwarding.FOR_TESTS, *common]) if options.forward else None
 
 

@@ -11,7 +11,7 @@ from loomtools import server
 from loomtools.server import Server
 
 COUNTERS = [f"INCR n{n}" for n in range(300)]
-ONE_REDIS = "--cluster-standalone yes"
+ONE_REDIS = "--cluster-view one-redis --partitions 1"
 
 
 def leader(nodes: list[Server]) -> Server:

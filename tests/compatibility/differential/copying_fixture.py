@@ -24,7 +24,7 @@ SEED = choose_seed()
 WAIT_S = 90
 READ = {"string": ["GET"], "list": ["LRANGE", "0", "-1"], "set": ["SMEMBERS"], "hash": ["HGETALL"],
         "zset": ["ZRANGE", "0", "-1", "WITHSCORES"], "stream": ["XRANGE", "-", "+"], "none": ["GET"]}
-FORWARDING = "--partitions 6 --cluster-forward yes"
+FORWARDING = "--partitions 6 --cluster-view forwarding"
 LIBRARY = "#!lua name={0}\nredis.register_function('{0}', function() return {1} end)"
 
 

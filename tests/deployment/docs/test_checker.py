@@ -14,7 +14,7 @@ CASES = [
     ("`{} key`", "HGETALL", "HGETAL"),
     ("`CLUSTER {}`", "DRAIN", "KILL"),
     ("```sh\nredis-cli -c -p 1 {} a\n```", "GET", "PUT"),
-    ("`{}`", "cluster-forward", "cluster-forwards"),
+    ("`{}`", "cluster-view", "cluster-views"),
     ("`{} no`", "appendonly", "apendonly"),
     ("`CONFIG SET {} 1`", "hz", "hertz"),
     ("```sh\nloomcache --port 1 \\\n  --{} 2\n```", "threads", "thread"),

@@ -17,7 +17,8 @@ START_SECONDS = 240
 STEADY = ("--election-timeout-ms", "20000", "--phi-acceptable-pause-ms", "20000", "--cluster-election-wait", "60000")
 # These outlast most stalls, and still replace a killed leader soon.
 ELECTING = ("--election-timeout-ms", "2000", "--phi-acceptable-pause-ms", "1500")
-VIEWS = {"redis-cluster": (), "forwarding": ("--cluster-forward", "yes"), "one-redis": ("--cluster-view", "one-redis")}
+VIEWS = {"redis-cluster": (), "forwarding": ("--cluster-view", "forwarding"),
+         "one-redis": ("--cluster-view", "one-redis")}
 Stage = Literal["created", "started", "answering", "healed", "settled", "complete"]
 Self = TypeVar("Self", bound="Deployment")
 

@@ -7,7 +7,8 @@ from pathlib import Path
 FOLDERS = "base|resp|raft|storage|discovery|server|tests|tools|k8s|docs"
 PROGRAM_OPTIONS = {"help", "version", "check-config"}
 NOT_SETTINGS = re.compile(r"seed-\d+|failpoints|binary|released")  # Other LOOMCACHE_ variables.
-REMOVED = {"pod-labels-master"}  # Only the changelog has these, with the step to take.
+# Only the changelog has these, with the step to take.
+REMOVED = {"pod-labels-master", "cluster-forward", "cluster-standalone"}
 INSTALLED = re.compile(r"tools/(admin|cluster|copy-from-redis|inspect)(?![\w/-])")  # As loomcache-NAME.
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 

@@ -50,7 +50,7 @@ class Node(server.Server):
         super().__init__(*arguments)
         self.name = f"{self.command[0]} on port {self.port}"
         self.is_redis6 = is_redis6(self.command[0])
-        self.one_redis |= bool({"cluster-standalone yes", "cluster-view one-redis"} & set(settings))
+        self.one_redis |= "cluster-view one-redis" in settings
         self.path = pathlib.Path(self.directory)
         defaults = ["bind 127.0.0.1", "repl-diskless-sync-delay 0", "hz 100"]
         defaults += [] if self.is_redis6 else ["enable-debug-command yes", "shutdown-timeout 1"]

@@ -27,7 +27,7 @@ class Server:
         self.directory = directory
         self.command = [*wrapper, program, "--port", str(port), "--dir", directory, *arguments]
         self.forced = tiering.forced_features(program)
-        self.one_redis = "--cluster-standalone" in arguments or "one-redis" in arguments
+        self.one_redis = "one-redis" in arguments
         self.ports: dict[str, int] = {}  # Its other ports, such as "http".
         self.log_path = pathlib.Path(directory, "log")
         self.configuration = pathlib.Path(directory, "redis.conf")

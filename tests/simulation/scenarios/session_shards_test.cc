@@ -38,7 +38,7 @@ TEST_CASE("session: each reply behind a failed gate becomes one error") {
   }
 }
 
-TEST_CASE("session: with cluster-standalone a failed gate closes after the earlier replies") {
+TEST_CASE("session: as one Redis a failed gate closes after the earlier replies") {
   for (const uint32_t shard : {0u, 1u}) {
     SessionRig rig({.mode = ServerMode::kOneRedis, .threads = 2, .nodes = 2});
     auto& client = rig.Connect(shard);

@@ -27,7 +27,7 @@ std::string Library(const std::string& result) {
 }  // namespace
 
 TEST_CASE("scripts: what was loaded through one node runs for every key, through every node") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding", "--threads", "2"})});
   std::string sha;
   {
     Client client(cluster.node(0).port(), kPatientLimit);

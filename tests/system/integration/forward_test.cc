@@ -1,4 +1,4 @@
-// cluster-forward: any client works through any node.
+// cluster-view forwarding: any client works through any node.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -29,7 +29,7 @@ std::string SpreadKey(int i) { return "watched-" + std::to_string(i * 101); }
 }  // namespace
 
 TEST_CASE("forward: a client that knows nothing of clusters works through one node") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding", "--threads", "2"})});
   Client client(cluster.node(1).port());
   for (int i = 0; i < kKeys; ++i) {
     REQUIRE(client.Call({"SET", KeyOf(i), std::to_string(i)}) == "OK");
@@ -91,7 +91,7 @@ TEST_CASE("forward: a client that knows nothing of clusters works through one no
   CHECK(other.Call({"DBSIZE"}) == "0");
 
   // It can be turned off while the node runs.
-  CHECK(client.Call({"CONFIG", "SET", "cluster-forward", "no"}) == "OK");
+  CHECK(client.Call({"CONFIG", "SET", "cluster-view", "redis-cluster"}) == "OK");
   int moved = 0;
   for (int i = 0; i < kKeys; ++i) moved += client.Call({"GET", KeyOf(i)}).starts_with("-MOVED");
   CHECK(moved > 0);
@@ -99,7 +99,7 @@ TEST_CASE("forward: a client that knows nothing of clusters works through one no
 }
 
 TEST_CASE("forward: WATCH works wherever the key is led, and when its leader changes") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding", "--threads", "2"})});
   Client other(cluster.node(2).port());
   const auto run = [](Client& client, const std::string& key) {
     CHECK(client.Call({"MULTI"}) == "OK");
@@ -175,7 +175,7 @@ TEST_CASE("forward: WATCH works wherever the key is led, and when its leader cha
 
 TEST_CASE("forward: leaders come and go, and nobody is sent away or told a wrong thing") {
   LivingCluster cluster(
-      {.arguments = {"--cluster-forward", "yes", "--cluster-election-wait", "10000"}});
+      {.arguments = {"--cluster-view", "forwarding", "--cluster-election-wait", "10000"}});
   Client client(cluster.node(0).port());
   uint64_t counted = 0;
   uint64_t unknown = 0;
@@ -212,7 +212,7 @@ TEST_CASE("forward: leaders come and go, and nobody is sent away or told a wrong
 }
 
 TEST_CASE("forward: a command that waits for a key elsewhere ends when its client leaves") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding"})});
   Client client(cluster.node(0).port());
   for (int i = 0; i < 8; ++i) {  // Some of these are led by other nodes than the one that is asked.
     const std::string key = SpreadKey(i);

@@ -221,7 +221,7 @@ TEST_CASE("repair: when two of three nodes return with empty disks, the third re
 }
 
 TEST_CASE("repair: an operator continues without a majority, which does no harm by returning") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes"}});
+  LivingCluster cluster({.arguments = {"--cluster-view", "forwarding"}});
   REQUIRE(cluster.Call({"SET", "key", "old"}) == "OK");
   REQUIRE(cluster.Call({"ACL", "SETUSER", "shop", "on", ">secret"}) == "OK");
   const auto call = [&](size_t i, const std::vector<std::string>& command) {

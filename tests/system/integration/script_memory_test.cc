@@ -109,7 +109,7 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
 TEST_CASE("scripts: one across partitions ends as soon as it has written too much" *
           doctest::skip(kSanitizerAllocates)) {
   const FiniteAddressSpace finite;
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding"})});
   Client client(cluster.node(0).port(), kPatientLimit);
   const auto eval = [&](const std::string& code) {
     return client.Call({"EVAL", WithMegabyte(code), "4", "a", "b", "c", "d"});

@@ -75,7 +75,7 @@ TEST_CASE("scripts: a command that a script may not call has no effect") {
 }
 
 TEST_CASE("scripts: INFO works through every node, while other threads run scripts too") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding", "--threads", "2"})});
   // Each script asks the other thread many times, so they wait for each other.
   const std::string code =
       "for i = 1, 20 do redis.call('info', 'server') end " + InfoFieldScript("cluster_enabled");

@@ -115,7 +115,8 @@ TEST_CASE("service: systemd waits for a node of a cluster until it is ready, and
 TEST_CASE("service: a node without a log is not ready before it has its data again") {
   using integration::Cluster;
   Cluster cluster(
-      {"--partitions", "32", "--appendonly", "no", "--save", "", "--cluster-forward", "yes"}, {},
+      {"--partitions", "32", "--appendonly", "no", "--save", "", "--cluster-view", "forwarding"},
+      {},
       /*http=*/true);
   REQUIRE(cluster.WaitOk());
   for (int i = 0; i < 64; ++i) REQUIRE(cluster.Call({"SET", std::to_string(i), "v"}) == "OK");

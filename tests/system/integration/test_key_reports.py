@@ -163,7 +163,7 @@ class ThreeNodes(unittest.TestCase):
         return result
 
     def test_one_redis_reports_on_all_nodes(self) -> None:
-        with self.started("--cluster-standalone", "yes"):
+        with self.started("--cluster-view", "one-redis"):
             self.fill()
             self.check_reports(self.nodes[1])
             self.assertEqual(set(self.track()["by-net-bytes"][::2]), set(map(str.encode, self.KEYS)))
@@ -178,7 +178,7 @@ class ThreeNodes(unittest.TestCase):
             wait_until(has_seen_a_script_across_partitions, 120, "the script's keys are reported")
 
     def test_redis_cluster_reports_on_all_nodes_and_names_a_silent_one(self) -> None:
-        with self.started("--cluster-forward", "no"):
+        with self.started("--cluster-view", "redis-cluster"):
             self.fill()
             for node in self.nodes:
                 self.check_reports(node)

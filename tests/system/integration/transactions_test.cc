@@ -141,7 +141,7 @@ TEST_CASE("transactions: a cluster's client can follow what EXEC answers") {
 }
 
 TEST_CASE("transactions: WAIT counts the replicas that have the client's writes") {
-  LivingCluster cluster({.arguments = Steady({"--cluster-forward", "yes", "--threads", "2"})});
+  LivingCluster cluster({.arguments = Steady({"--cluster-view", "forwarding", "--threads", "2"})});
   // Others write all the time, so no replica ever has everything.
   std::atomic<bool> stops = false;
   std::thread writer([&] {
@@ -167,7 +167,7 @@ TEST_CASE("transactions: WAIT counts the replicas that have the client's writes"
 }
 
 TEST_CASE("transactions: WAIT does not count an unresponsive replica") {
-  LivingCluster cluster({.arguments = {"--cluster-forward", "yes", "--threads", "2"}});
+  LivingCluster cluster({.arguments = {"--cluster-view", "forwarding", "--threads", "2"}});
   cluster.node(2).Signal(SIGSTOP);
   Client client(cluster.node(0).port());
   CHECK(integration::WaitFor([&] { return client.Call({"SET", "k", "v"}) == "OK"; }));

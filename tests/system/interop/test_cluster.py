@@ -114,7 +114,7 @@ class Cluster(Case):
         self.wait_complete(counting, replicas)
 
     def test_one_redis_of_many_partitions_serves_everything_from_any_node(self) -> None:
-        nodes = self.start("cluster-standalone yes", "partitions 8", "threads 2")
+        nodes = self.start("cluster-view one-redis", "partitions 8", "threads 2")
         self.eventually(lambda: {node.info()["transactions_enabled"] for node in nodes}, {"1"})
         samples.fill(nodes[0])
         replica = self.redis(replicaof(nodes[1]))
@@ -122,8 +122,8 @@ class Cluster(Case):
         samples.change(nodes[2])
         self.wait_equal(nodes[0], replica)
 
-    def test_with_cluster_standalone_every_node_serves_everything(self) -> None:
-        nodes = self.start("cluster-standalone yes")
+    def test_one_redis_of_one_partition_serves_everything_from_any_node(self) -> None:
+        nodes = self.start("cluster-view one-redis", "partitions 1")
         samples.fill(nodes[0])
         replicas = {node: self.redis(replicaof(node)) for node in nodes}
         self.wait_equal(nodes[0], *replicas.values())
@@ -143,7 +143,7 @@ class Cluster(Case):
         self.wait_equal(survivor, *replicas.values())
 
     def test_each_nodes_replica_gets_a_message_once_and_after_its_write(self) -> None:
-        for settings in (["cluster-standalone yes"], ["cluster-forward yes", "cluster-share-notifications yes"]):
+        for settings in (["cluster-view one-redis"], ["cluster-view forwarding", "cluster-share-notifications yes"]):
             nodes = self.start(*settings, "partitions 1", "notify-keyspace-events KEA")
             self.eventually(lambda: nodes[0].call("SET", "a", 0), "OK")
             replicas = {node: self.redis(replicaof(node)) for node in nodes}
@@ -155,11 +155,11 @@ class Cluster(Case):
                 sender.call("EVAL", "redis.call('PUBLISH', 'news', redis.call('INCR', KEYS[1]))", 1, "a")
                 for node, replica in replicas.items():
                     self.assertEqual(subscribers[node].read()[2:], [b"news", b"%d" % n])
-                    if replica.call("EXISTS", "a"):  # Without cluster-standalone, only the leader serves it.
+                    if replica.call("EXISTS", "a"):  # Except in one Redis, only the leader serves it.
                         self.assertEqual(replica.call("GET", "a"), b"%d" % n)
 
     def test_uncommitted_writes_are_not_streamed(self) -> None:
-        nodes = self.start("cluster-standalone yes", "cluster-election-wait 100")
+        nodes = self.start("cluster-view one-redis", "partitions 1", "cluster-election-wait 100")
         self.eventually(lambda: nodes[0].call("SET", "a", 1), "OK")
         leader = next(node for node in nodes if node.call("ROLE")[0] == b"master")
         replica = self.redis(replicaof(leader))

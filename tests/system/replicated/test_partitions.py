@@ -22,7 +22,7 @@ class Partitions(ThreeNodes):
             self.assertEqual(client.call("BLPOP", "a", "d", 0), [b"a", b"x"])
             self.assertEqual(client.call("RENAME", "d", "b"), "OK")
             self.assertEqual(client.call("EVAL", COPY_SCRIPT, 1, "b", "d"), 1)
-            client.call("CONFIG", "SET", "cluster-forward", "no")
+            client.call("CONFIG", "SET", "cluster-view", "redis-cluster")
             self.refused("^CROSSSLOT", client, "RENAME", "d", "a")
             self.refused("^MOVED|same slot", client, "EVAL", COPY_SCRIPT, 1, "a", "d")
 
@@ -31,19 +31,18 @@ class Partitions(ThreeNodes):
         pipeline(client, "SET c 0", "SELECT 1", "MSET a 1 b 2", "SWAPDB 1 2", "SELECT 2")
         size, keys, (cursor, first) = pipeline(client, "DBSIZE", "KEYS *", "SCAN 0")
         self.assertEqual([size, keys, first], [2, [b"b", b"a"], [b"b"]])
-        for second in (cursor, 1):  # Version 0.1.0 returns 1 here.
-            self.assertEqual(client.call("SCAN", second), [b"0", [b"a"]])
+        self.assertEqual(client.call("SCAN", cursor), [b"0", [b"a"]])
         self.assertEqual(sum(int(node.info().get("db2", "keys=0")[5]) for node in self.fleet.servers), 2)
         self.assertEqual(pipeline(client, "FLUSHDB", "DBSIZE", "SELECT 0", "DBSIZE"), ["OK", 0, "OK", 1])
         self.assertEqual(pipeline(client, "MULTI", "SWAPDB 0 1", "DBSIZE", "EXEC")[-1], ["OK", 0])
-        pipeline(client, "CONFIG SET cluster-forward no", "MULTI")
+        pipeline(client, "CONFIG SET cluster-view redis-cluster", "MULTI")
         self.refused("runs in one partition", client, "SWAPDB", 0, 1)
 
     def test_a_running_cluster_can_change_to_one_redis(self) -> None:
         self.fleet.servers[0].call("MSET", "a", 1, "b", 2)
         for node in self.fleet.servers:
             node.stop()
-            node.command += ["--cluster-standalone", "yes"]
+            node.command += ["--cluster-view", "one-redis"]
             node.start().wait_ready()
         self.assertEqual(self.fleet.master().call("MGET", "a", "b"), [b"1", b"2"])
 
@@ -51,8 +50,9 @@ class Partitions(ThreeNodes):
         node = self.fleet.servers[0]
         node.stop()
         for more, error in ((["--sentinel-master-name", "a,b"], "must be a word"),
-                            (["--cluster-standalone", "no", "--sentinel-port", "1"], "needs 'cluster-view one-redis'")):
-            ended = subprocess.run([*node.command, "--cluster-standalone", "yes", *more],
+                            (["--cluster-view", "forwarding", "--sentinel-port", "1"],
+                             "needs 'cluster-view one-redis'")):
+            ended = subprocess.run([*node.command, "--cluster-view", "one-redis", *more],
                                    capture_output=True, text=True, timeout=30, check=False)
             self.assertEqual(ended.returncode, 1)
             self.assertIn(error, ended.stdout + ended.stderr)

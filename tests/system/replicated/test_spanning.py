@@ -464,7 +464,7 @@ class Commands(Spanning):
         self.assertEqual(pipeline(self.client, f"MSET {A} 1 {B} 1", f"RENAME {A} {C}", "WAIT 2 0"), ["OK", "OK", 2])
 
     def test_a_node_that_does_not_forward_redirects_and_refuses(self) -> None:
-        self.configure("cluster-forward", "no")
+        self.configure("cluster-view", "redis-cluster")
         leader = self.cluster.leader_of(A)
         for node, client in zip(self.cluster.servers, self.clients):
             for command in (f"MSET {A} 1 {B} 1", f"RENAME {A} {NEAR_A}", f"BLPOP {A} {B} 0", f"EVAL x 2 {A} {B}"):

@@ -1,4 +1,4 @@
-// cluster-view, the two switches that also choose it, and the ports that depend on it.
+// cluster-view, and the ports that depend on it.
 #include <doctest/doctest.h>
 #include <unistd.h>
 
@@ -25,70 +25,66 @@ std::string FaultOf(const std::string& arguments) {
   return config ? "" : config.error().what.substr(config.error().what.find('\n') + 1);
 }
 
-// The values of cluster-view, cluster-forward and cluster-standalone.
-std::string Shown(const Config& config) {
-  std::string text;
-  for (const std::string_view name : {"cluster-view", "cluster-forward", "cluster-standalone"})
-    text += (text.empty() ? "" : " ") + config.Get({&name, 1}).at(0).second;
-  return text;
+std::string ViewOf(const Config& config) {
+  return FormatValue(*FindSetting("cluster-view"), config.settings());
 }
 
 bool Sets(Config& config, const std::vector<std::string_view>& pairs) {
   return config.Set(pairs).has_value();
 }
 
-TEST_CASE("cluster view: the setting and the switches show each other") {
-  CHECK(Shown(LoadNode("").value()) == "redis-cluster no no");
-  CHECK(Shown(LoadNode("--cluster-forward yes").value()) == "forwarding yes no");
-  CHECK(Shown(LoadNode("--cluster-view forwarding").value()) == "forwarding yes no");
-  CHECK(Shown(LoadNode("--cluster-view one-redis").value()) == "one-redis no yes");
-  CHECK(Shown(LoadNode("--cluster-standalone yes --cluster-forward yes").value()) ==
-        "one-redis yes yes");
+TEST_CASE("cluster view: one-redis makes a node of a cluster, which chooses its partitions") {
+  CHECK(ViewOf(LoadNode("").value()) == "redis-cluster");
+  const Config one = LoadNode("--cluster-view one-redis").value();
+  CHECK(one.settings().cluster_enabled);
+  CHECK(one.settings().partitions_auto);
+  CHECK(FaultOf("--cluster-view one-redis --cluster-enabled no") ==
+        "'cluster-view one-redis' contradicts 'cluster-enabled no'");
 }
 
-TEST_CASE("cluster view: only cluster-standalone changes the default of partitions") {
-  CHECK(LoadNode("--cluster-view one-redis").value().settings().cluster_enabled);
-  CHECK(LoadNode("--cluster-view one-redis").value().settings().partitions == 16);
-  CHECK(LoadNode("--cluster-standalone yes").value().settings().partitions == 1);
-  CHECK_FALSE(LoadNode("--cluster-standalone yes").value().settings().partitions_auto);
-  CHECK(LoadNode("--cluster-standalone yes --partitions 4").value().settings().partitions == 4);
-}
-
-TEST_CASE("cluster view: a source overrides earlier ones, but must not contradict itself") {
-  CHECK(FaultOf("--cluster-view forwarding --cluster-standalone yes") ==
-        "'cluster-view forwarding' contradicts 'cluster-standalone yes'");
-  CHECK(FaultOf("--cluster-view forwarding --cluster-forward no") ==
-        "'cluster-view forwarding' contradicts 'cluster-forward no'");
-  CHECK(FaultOf("--cluster-standalone yes --cluster-enabled no") ==
-        "'cluster-standalone yes' contradicts 'cluster-enabled no'");
-  CHECK(
-      Shown(LoadNode("--cluster-view forwarding", {"LOOMCACHE_CLUSTER_STANDALONE=yes"}).value()) ==
-      "forwarding yes no");
-  CHECK(Shown(LoadNode("--cluster-forward no", {"LOOMCACHE_CLUSTER_VIEW=forwarding"}).value()) ==
-        "redis-cluster no no");
+TEST_CASE("cluster view: a grown node has the view that is given, or its cluster's, or one-redis") {
+  const auto view = [](std::vector<std::string> arguments, const SettingValues& stored) {
+    arguments.insert(arguments.end(), {"--cluster-allow-join", "yes"});
+    const auto recall = [&stored](const Settings&) { return stored; };
+    return ViewOf(Config::Load({.arguments = std::move(arguments)}, {.recall = recall}).value());
+  };
+  const SettingValues forwarding = {{"cluster-view", "forwarding"}};
+  CHECK(view({}, {}) == "one-redis");
+  CHECK(view({}, forwarding) == "forwarding");
+  CHECK(view({"--cluster-view", "redis-cluster"}, forwarding) == "redis-cluster");
 }
 
 TEST_CASE("cluster view: CONFIG SET switches forwarding, but not one-redis") {
   Config cluster = LoadNode("--cluster-enabled yes").value();
-  CHECK(Sets(cluster, {"cluster-forward", "yes"}));
+  CHECK(Sets(cluster, {"cluster-view", "forwarding"}));
   CHECK_FALSE(Sets(cluster, {"cluster-view", "one-redis"}));
-  CHECK_FALSE(Sets(cluster, {"cluster-view", "redis-cluster", "cluster-forward", "yes"}));
-  CHECK(Shown(cluster) == "forwarding yes no");
+  CHECK(ViewOf(cluster) == "forwarding");
   Config one = LoadNode("--cluster-view one-redis").value();
-  CHECK(Sets(one, {"cluster-forward", "yes"}));
   CHECK_FALSE(Sets(one, {"cluster-view", "forwarding"}));
-  CHECK(Shown(one) == "one-redis yes yes");
+  CHECK(ViewOf(one) == "one-redis");
 }
 
-TEST_CASE("cluster view: a rewritten file does not contradict itself") {
+TEST_CASE("cluster view: a removed switch is refused from every source, with the step to take") {
+  const auto says = [](const std::string& text, std::string_view step) {
+    return text.find(step) != std::string::npos;
+  };
+  CHECK(says(FaultOf("--cluster-standalone yes"), "'cluster-view one-redis', with 'partitions 1'"));
+  const auto from_variable = LoadNode("", {"LOOMCACHE_CLUSTER_FORWARD=yes"});
+  REQUIRE_FALSE(from_variable.has_value());
+  CHECK(says(from_variable.error().what, "'cluster-view forwarding'"));
+
   const std::string path =
       std::filesystem::temp_directory_path() / ("loomcache-view-" + std::to_string(getpid()));
-  std::ofstream(path) << "cluster-enabled yes\ncluster-forward yes\n";
-  Config config = LoadNode(path).value();
-  CHECK(Sets(config, {"cluster-view", "redis-cluster"}));
-  CHECK(config.Rewrite().has_value());
-  CHECK(Shown(LoadNode(path).value()) == "redis-cluster no no");
+  std::ofstream(path) << "cluster-enabled yes\ncluster-forward no\n";
+  CHECK(says(FaultOf(path), "'cluster-view redis-cluster'"));
   std::filesystem::remove(path);
+
+  Config config = LoadNode("--cluster-enabled yes").value();
+  const std::string_view pair[] = {"cluster-forward", "yes"};
+  const Config::SetResult set = config.Set(pair);
+  REQUIRE_FALSE(set.has_value());
+  CHECK(says(set.error(), "'cluster-view forwarding'"));
+  CHECK(config.Get({pair, 1}).empty());
 }
 
 TEST_CASE("cluster view: master-service needs pods of one Redis, and names that fit into a URL") {

@@ -104,9 +104,9 @@ TEST_CASE("foreign files: the stock file of every version starts the server") {
 
 TEST_CASE("foreign files: a single server names the settings that only a cluster reads") {
   const std::string settings =
-      "replication-factor 5\ncluster-forward yes\nmin-replicas-to-write 1\n";
+      "replication-factor 5\ncluster-view forwarding\nmin-replicas-to-write 1\n";
   CHECK(AllWarnings(FromText(settings)) ==
-        "'replication-factor', 'cluster-forward' have no effect: this is a single server, see "
+        "'replication-factor', 'cluster-view' have no effect: this is a single server, see "
         "cluster-enabled\n");
   CHECK(AllWarnings(FromText(settings + "cluster-enabled yes\nseeds a:16379,b:1,c:1\n")).empty());
 }

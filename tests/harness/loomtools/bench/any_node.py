@@ -11,7 +11,7 @@ from .overhead import KEYS, ONE_THREAD, START_SECONDS, Contestants, Samples
 from .table import Goal, Table, show_goal, show_ratio
 
 SECONDS = 5.0  # Of one run.
-SETTINGS = (*ONE_THREAD, "--save", "", "--cluster-forward", "yes")
+SETTINGS = (*ONE_THREAD, "--save", "", "--cluster-view", "forwarding")
 MANY = ("--partitions", str(forwarding.PARTITIONS))
 ONE, RELAXED = ", one partition", ", partition order"
 # A build's clusters, by the suffix of their names.

@@ -22,7 +22,7 @@ START_SECONDS = 120
 SETTLE_SECONDS = 400  # A node returns only four leaderships a second, and may hold 1,024.
 FIXED_RATE = 20_000
 ONE_THREAD = ("--threads", "1")
-TWO_PARTITIONS = ("--partitions", "2", "--replication-factor", "1", "--cluster-forward", "yes")
+TWO_PARTITIONS = ("--partitions", "2", "--replication-factor", "1", "--cluster-view", "forwarding")
 KEYS_OF_TWO_PARTITIONS = ("b", "a")  # In the slots 3300 and 15495.
 COMPUTING = "local sum = 0 for i = 1, 50000 do sum = sum + i * i end return 1"
 

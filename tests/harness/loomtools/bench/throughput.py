@@ -156,7 +156,7 @@ def partitions(options, table):
 
 
 def standalone(options: argparse.Namespace, table: Table) -> None:
-    """cluster-standalone against a plain cluster of one partition. CPU is the leader's alone."""
+    """One Redis against a plain cluster of one partition. CPU is the leader's alone."""
     def start(name: str, *settings: str) -> Deployment:
         return _cluster(options, name, *settings, partitions=1)
 
@@ -171,12 +171,12 @@ def standalone(options: argparse.Namespace, table: Table) -> None:
         table.rows("standalone", operation, found["ours"], found["plain"],
                    f"standalone (against a plain cluster), {through}, pipeline {pipeline}")
 
-    with start("standalone", "--cluster-standalone", "yes") as ours, start("plain") as plain:
+    with start("standalone", "--cluster-view", "one-redis") as ours, start("plain") as plain:
         for pipeline, requests in ((1, 200_000), (16, 2_000_000)):
             for operation in ("set", "get"):
                 compare(operation, pipeline, options.scaled(requests), "leader")
         for node in plain.servers:
-            node.call("CONFIG", "SET", "cluster-forward", "yes")
+            node.call("CONFIG", "SET", "cluster-view", "forwarding")
         for operation in ("set", "get"):
             compare(operation, 1, options.scaled(200_000), "follower")
 

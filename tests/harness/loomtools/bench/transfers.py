@@ -1,4 +1,4 @@
-"""Transfers between two accounts on three nodes with cluster-forward. Both columns are LoomCache's."""
+"""Transfers between two accounts on three nodes that forward. Both columns are LoomCache's."""
 
 import argparse
 import functools
@@ -24,7 +24,7 @@ def transfers(options: argparse.Namespace, table: Table) -> None:
             connections=clients))
 
     with Contestants(options) as systems:
-        systems.add_builds(*ONE_THREAD, "--save", "", "--cluster-forward", "yes",
+        systems.add_builds(*ONE_THREAD, "--save", "", "--cluster-view", "forwarding",
                            "--partitions", str(forwarding.PARTITIONS), cluster=True)
         cases = {name: (fleet, 1) for name, fleet in systems.fleets.items()}
         cases["two"] = (systems.fleets["LoomCache"], forwarding.PARTITIONS)

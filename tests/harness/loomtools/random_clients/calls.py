@@ -141,7 +141,7 @@ config set set-max-intset-entries 0|512
 config set active-expire-effort 1|10
 config set checkpoint-wal-size 1mb|256mb
 config set read-consistency lease|readindex
-config set cluster-forward yes|no
+config set cluster-view forwarding|redis-cluster
 config set foo bar
 slowlog get|len|reset
 latency latest|reset|doctor

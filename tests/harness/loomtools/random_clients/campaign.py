@@ -26,12 +26,11 @@ GOOD_LEVELS = {"trace", "debug", "info", "warning"}
 
 def start(mode: str, directory: str, preset: str, arguments: list[str]) -> Deployment:
     if mode == "standalone":
-        return Deployment(server.loomcache_path(preset), ["--cluster-standalone", "yes", *arguments],
-                          view="redis-cluster", until="settled", directory=directory)
+        return Deployment(server.loomcache_path(preset), arguments, view="one-redis", partitions=1, until="settled",
+                          directory=directory)
     if mode in ("cluster", "forward"):
-        forwards = ("--cluster-forward", "yes") if mode == "forward" else ()
-        return Deployment(server.loomcache_path(preset), ["--partitions", "6", *forwards, *arguments],
-                          view="redis-cluster", until="settled", directory=directory)
+        return Deployment(server.loomcache_path(preset), arguments, partitions=6, until="settled", directory=directory,
+                          view="forwarding" if mode == "forward" else "redis-cluster")
     threads = "4" if mode == "threads" else "1"
     return Deployment(server.loomcache_path(preset), ["--threads", threads, *arguments], directory=directory)
 
