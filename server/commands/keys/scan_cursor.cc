@@ -41,13 +41,8 @@ std::string_view TakeScanBulk(std::string_view& reply) {
 uint64_t ScanChecked(const storage::Database& database, uint64_t hash_seed, uint64_t cursor,
                      size_t count, storage::Database::Visitor visit) {
   const uint64_t check = CursorCheckOf(hash_seed);
-  if ((cursor & kCursorIsChecked) != 0) {
-    const bool holds = (cursor & kBelowPosition & ~(kCursorIsChecked - 1)) == check;
-    cursor = holds ? cursor & ~kBelowPosition : 0;
-  } else if (cursor % kCursorIsChecked != 0) {
-    cursor = 0;
-  }
-  cursor = database.Scan(cursor, count, visit);
+  const bool holds = (cursor & kBelowPosition & ~(kCursorIsChecked - 1)) == check;
+  cursor = database.Scan(holds ? cursor & ~kBelowPosition : 0, count, visit);
   // The buckets of a very large table are finer than a position.
   while ((cursor & kBelowPosition) != 0) cursor = database.Scan(cursor, 1, visit);
   return cursor == 0 ? 0 : cursor | check;
@@ -66,9 +61,7 @@ uint64_t RangeScan::Salted(uint64_t cursor) const {
 RangeScan RangeScan::From(const discovery::PartitionMap& map, uint16_t slot, uint64_t position) {
   const auto& ranges = map.SlotsOf(map.PartitionOf(slot)).ranges();
   const auto range = std::ranges::lower_bound(ranges, slot, {}, &discovery::SlotSet::Range::last);
-  // A cursor that a client has got from 0.1.0 has no check. It holds until a slot moves.
-  const bool holds = (position & kCursorIsChecked) != 0 || map.version() == 0;
-  return {map, {slot, range->last}, holds ? position : 0};
+  return {map, {slot, range->last}, position};
 }
 
 RangeScan RangeScan::At(const discovery::PartitionMap& map, uint64_t cursor) {
@@ -80,15 +73,10 @@ RangeScan RangeScan::At(const discovery::PartitionMap& map, uint64_t cursor) {
     if (!is_shifted || !begins_range) return From(map, 0, 0);
     return From(map, slot, cursor > kBelowPosition ? cursor & ~(kCursorIsChecked - 1) : 0);
   }
-  if (is_shifted && NamesSlot(cursor)) return From(map, 0, 0);
-  if ((cursor & (kCursorHasSlot | kCursorIsChecked)) != 0) {
-    return From(map, static_cast<uint16_t>(cursor & kCursorSlotMask),
-                cursor & ~(kCursorIsChecked - 1));
-  }
-  if (map.version() != 0) return From(map, 0, 0);
-  // In 0.1.0 a cursor is position * partitions + partition.
-  const auto partition = static_cast<uint32_t>(cursor % map.partitions());
-  return From(map, map.FirstSlot(partition), cursor / map.partitions());
+  // The slot is shifted although no keys are kept together any more, or the cursor is invented.
+  if ((cursor & kCursorHasSlot) == 0 && (cursor & kCursorSlotMask) != 0) return From(map, 0, 0);
+  return From(map, static_cast<uint16_t>(cursor & kCursorSlotMask),
+              cursor & ~(kCursorIsChecked - 1));
 }
 
 uint64_t RangeScan::CursorOf(uint16_t first_slot, uint64_t position) const {

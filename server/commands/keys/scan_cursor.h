@@ -6,7 +6,7 @@
 //
 //   position 20 bits | check 17 | is checked 1 | has a slot 1 | first slot of the range 14
 //
-// That is below 2^53, because clients keep it in a double. The cursors of 0.1.0 have neither flag.
+// That is below 2^53, because clients keep it in a double.
 //
 // A regrouping may move keys into slots that a scan has passed. While any keys are kept together, a
 // cursor therefore has only the flag "is checked", and its slot is shifted by an amount that

@@ -119,17 +119,15 @@ TEST_CASE("scan: a move repeats only the range that is being scanned") {
     CHECK((count == 1 || discovery::SlotOf(key) / 4096 == 2));
 }
 
-TEST_CASE("scan: it continues from a cursor of 0.1.0 until a slot moves") {
-  discovery::PartitionMap map(16);
-  const uint64_t inner = uint64_t{5} << 47;
-  CHECK(RangeScan::At(map, inner * 16 + 3).slots() == map.SlotsOf(3).ranges()[0]);
-  CHECK(RangeScan::At(map, inner * 16 + 3).partitions_cursor() == inner);
-  CHECK(RangeScan::At(map, 3).slots().first == 3072);
-  CHECK(RangeScan::At(map, RangeScan::At(map, 0).CursorOf(3072, inner)).partitions_cursor() ==
-        inner);
-  map.Complete(map.Plan(15, 0, map.SlotsOf(15)));
-  CHECK(RangeScan::At(map, inner * 16 + 3).slots().first == 0);
-  CHECK(RangeScan::At(map, inner * 16 + 3).partitions_cursor() == 0);
+TEST_CASE("scan: a cursor without flags starts at the beginning") {
+  for (const uint32_t partitions : {1U, 4U}) {
+    for (const uint64_t cursor : {uint64_t{3}, uint64_t{5} << 50, (uint64_t{5} << 50) + 9000}) {
+      ScannedCluster cluster(partitions);
+      cluster.cursor = cursor;
+      while (cluster.Step()) continue;
+      CHECK(cluster.seen.size() == ScannedCluster::kKeys);
+    }
+  }
 }
 
 }  // namespace server::commands
