@@ -129,10 +129,8 @@ Status Check(Context& context) {
   }
   if (!status) return tl::unexpected(status.error());
   const std::string verdict = (*status)["verdict"].text();
-  const bool has_checklist = context.arguments.Has("production");
-  if (has_checklist && !(*status)["checklist"].known())
-    return Fail("--production needs a server of version 0.4.0 or newer");
-  const std::string open = has_checklist ? Findings(*status, "checklist") : "";
+  const std::string open =
+      context.arguments.Has("production") ? Findings(*status, "checklist") : "";
   context.exit_code = verdict == "ok" ? (open.empty() ? 0 : 1) : verdict == "warning" ? 1 : 2;
   PrintAsJson(context.terminal, *status);
   context.terminal.Print(Headline(*status) + Findings(*status) +

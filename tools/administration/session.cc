@@ -64,8 +64,8 @@ Result<Field> Session::Refresh(bool with_partitions) {
     const auto& [kind, message] = reply.error();
     if (message.starts_with("unknown command")) {
       return Fail(
-          "This server lacks the command OVERVIEW, so it is Redis, Valkey or LoomCache 0.1.0. "
-          "Give the address of a node that runs LoomCache 0.2.0 or later.");
+          "This server lacks the command OVERVIEW. Give the address of a node that runs "
+          "LoomCache.");
     }
     const bool is_passing = kind == Failure::Kind::kTimeout || message.starts_with("LOADING");
     return Fail(message, is_passing ? Failure::Kind::kUnreachable : kind);

@@ -59,7 +59,7 @@ class Download {
       if (const auto read = ReadSettings(*node, fields); !read)
         return Failed(read.error(), "read the settings", "+overview, or use --no-settings");
     }
-    if (Status status = RefuseOldCluster(*node); !status) return status;
+    if (Status status = RefuseRedisCluster(*node); !status) return status;
     std::string indexes;
     if (context_.arguments.Has("redis-indexes")) {
       if (Status status = ReadIndexes(*node, indexes); !status) return status;
@@ -91,16 +91,14 @@ class Download {
     return {};
   }
 
-  // A node of 0.1 or of Redis Cluster would send only its own slots, and not say so.
-  Status RefuseOldCluster(client::Connection& node) {
+  // A node of Redis Cluster would send only its own slots, and not say so.
+  Status RefuseRedisCluster(client::Connection& node) {
     const auto reply = node.Call({"INFO"});
     if (!reply) return Failed(reply.error(), "read INFO", "+info");
     client::Info info = client::ParseInfo(reply->text);
-    const std::string& version = info["loomcache_version"];
-    if (info["cluster_enabled"] != "1" || !(version.empty() || version.starts_with("0.1.")))
-      return {};
+    if (info["cluster_enabled"] != "1" || info.contains("loomcache_version")) return {};
     is_final_ = true;
-    return Fail("this node cannot take a backup of its cluster: that needs LoomCache 0.2 or later");
+    return Fail("this node cannot take a backup of its cluster, because it does not run LoomCache");
   }
 
   client::Result<uint64_t> Request(client::Connection& node,

@@ -53,15 +53,14 @@ client::Status ReadUsers(client::Connection& node, Fields& fields) {
 }
 
 client::Status ReadSettings(client::Connection& node, Fields& fields) {
-  // CONFIG GET also shows passwords, but version 0.2.0 has nothing else.
+  // CONFIG GET would need a right that also shows passwords.
   const auto setup = node.Call({"OVERVIEW", "SETUP"});
-  const auto values = setup ? client::Result<client::Reply>(setup->Get("settings"))
-                            : node.Call({"CONFIG", "GET", "*"});
-  if (!values) return tl::unexpected(values.error());
+  if (!setup) return tl::unexpected(setup.error());
+  const client::Reply& values = setup->Get("settings");
   const auto defaults = server::Config::Load({});
   if (!defaults) return client::Fail(client::Code::kInvalid, "the default settings are invalid");
   for (const server::Setting& setting : server::AllSettings()) {
-    const client::Reply& value = values->Get(setting.name);
+    const client::Reply& value = values.Get(setting.name);
     if (setting.when != server::When::kShared || value.is_null()) continue;
     if (value.text == server::FormatValue(setting, defaults->settings())) continue;
     fields.emplace_back(kSettingField, std::string(setting.name) + " " + value.text);

@@ -49,12 +49,9 @@ Result<Source> Source::Open(const client::Url& url) {
   const Result<Info> info = source.AskInfo(url.address, "default");
   if (!info) return tl::unexpected(info.error());
   source.is_loomcache_ = info->contains("loomcache_version");
-  const std::string version = Field(*info, "loomcache_version");
-  source.has_tags_ = source.is_loomcache_ && !version.starts_with("0.1.");
-  if (version.starts_with("0.2."))
-    Warn("the old server runs 0.2.0, so tags that clients add during the copy may be missing");
+  source.has_tags_ = source.is_loomcache_;
   source.is_one_redis_ = source.is_loomcache_ && AskSetting(source.connections_.at(url.address),
-                                                            "cluster-standalone") == "yes";
+                                                            "cluster-view") == "one-redis";
   source.is_cluster_ = Field(*info, "cluster_enabled") == "1";
   source.has_pexpiretime_ = std::strtol(Field(*info, "redis_version").c_str(), nullptr, 10) >= 7;
   // A replica that the user names is copied itself. A follower of LoomCache is not: it forwards

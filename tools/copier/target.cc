@@ -38,14 +38,15 @@ Result<Target> Target::Open(const client::Url& url, const TargetOptions& options
   target.clock_ahead_ms_ =
       std::max<int64_t>(NumberField(*info, "server_time_usec") / 1000 - UnixMs(), 0);
   target.is_cluster_ = Field(*info, "cluster_enabled") == "1";
-  target.is_one_redis_ =
-      !target.is_cluster_ && AskSetting(*connection, "cluster-standalone") == "yes";
+  const std::string view = AskSetting(*connection, "cluster-view");
+  target.is_one_redis_ = !target.is_cluster_ && view == "one-redis";
   if (target.is_cluster_) target.partitions_ = CountPartitions(*connection);
   target.value_bytes_max_ =
       base::ParseNumber<size_t>(AskSetting(*connection, "proto-max-bulk-len")).value_or(512 << 20);
   TargetNode::Traits& traits = target.traits_;
-  traits.forwards = target.is_one_redis_ || (info->contains("loomcache_version") &&
-                                             AskSetting(*connection, "cluster-forward") != "no");
+  // If CONFIG is blocked, assume that LoomCache forwards.
+  const bool hides_view = view.empty() && info->contains("loomcache_version");
+  traits.forwards = target.is_one_redis_ || view == "forwarding" || hides_view;
   traits.is_replaceable = target.is_cluster_ && !traits.forwards;
   if (!target.is_cluster_ && !target.is_one_redis_) traits.run_id = Field(*info, "run_id");
   target.owners_.assign(discovery::kSlots, &target.NodeAt(url.address));
