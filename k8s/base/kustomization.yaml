@@ -1,4 +1,4 @@
-# A cluster of three. Deploy one of the overlays; this is what they share.
+# What the overlays share: three pods that appear as Redis Cluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -45,13 +45,6 @@ free space. The server's own default does not do: in an emptyDir, it sees the ma
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if `threads` defaults to auto. An installation that has never set it stays with one thread. */}}
-{{- define "loomcache.automaticThreads" -}}
-{{- $before := lookup "v1" "ConfigMap" .Release.Namespace (include "loomcache.name" .) | dig "data" dict -}}
-{{- $isOld := and $before (not (hasKey $before "LOOMCACHE_THREADS")) -}}
-{{- if not (or $isOld (hasKey (.Values.settings | default dict) "io-threads")) }}yes{{ end -}}
-{{- end -}}
-
 {{/* The server's settings as variables. */}}
 {{- define "loomcache.settings" -}}
 {{- $all := dict "http-port" 8080 "protected-mode" "yes" "maxmemory" "0" -}}
@@ -72,7 +65,7 @@ free space. The server's own default does not do: in an emptyDir, it sees the ma
       "cluster-preferred-endpoint-type" "hostname" "bootstrap-expect" (toString .Values.cluster.bootstrapExpect)
       "discovery" "dns" "discovery-dns-service" (printf "%s-headless" (include "loomcache.name" .))) -}}
   {{- if not .Values.cluster.bootstrapExpect }}{{ $_ := set $all "cluster-allow-join" "yes" }}{{ end -}}
-  {{- if include "loomcache.automaticThreads" . }}{{ $_ := set $all "threads" "auto" }}{{ end -}}
+  {{- if not (hasKey (.Values.settings | default dict) "io-threads") }}{{ $_ := set $all "threads" "auto" }}{{ end -}}
   {{- if .Values.tls.enabled }}{{ $_ := set $all "tls-cluster" "yes" }}{{ end -}}
 {{- end -}}
 {{- if .Values.cluster.sentinel -}}

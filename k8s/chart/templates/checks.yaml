@@ -44,7 +44,7 @@
   {{- fail "settings.https-port can only be 0: tls.only sets that port" -}}
 {{- end -}}
 {{- if hasKey (.settings | default dict) "cluster-secret" -}}
-  {{- fail "settings.cluster-secret would be in a ConfigMap: use cluster.existingSecret" -}}
+  {{- fail "settings.cluster-secret would be readable in the StatefulSet: use cluster.existingSecret" -}}
 {{- end -}}
 {{- if and .metrics.alerts (not .metrics.serviceMonitor) -}}
   {{- fail "metrics.alerts needs metrics.serviceMonitor" -}}
@@ -70,6 +70,9 @@
 {{- range $setting, $_ := .settings -}}
   {{- if has $setting (list "tiering" "tiering-max-disk") -}}
     {{- fail (printf "settings.%s cannot be set: use tiering.mode and tiering.maxDisk, which fit the volume" $setting) -}}
+  {{- end -}}
+  {{- if has $setting (list "cluster-forward" "cluster-standalone") -}}
+    {{- fail (printf "settings.%s no longer exists: remove it, and use cluster.view" $setting) -}}
   {{- end -}}
   {{- if regexMatch "^(dir|profile|requirepass|aclfile|bootstrap-expect|discovery|cluster-(enabled|view)|(cluster-|http-|tls-|sentinel-|master-|tls-master-)?port|master-service|http-tls|tls-auth-clients)$" $setting -}}
     {{- fail (printf "settings.%s cannot be set: the chart's objects depend on it" $setting) -}}

@@ -6,7 +6,11 @@ resources:
   - service.yaml
   - network-policy.yaml
 configMapGenerator:
-  - name: loomcache
-    behavior: merge
+  - name: loomcache-external
     literals:
-      - LOOMCACHE_CLUSTER_FORWARD=yes
+      - LOOMCACHE_CLUSTER_VIEW=forwarding
+patches:
+  - path: default-view.yaml
+    target:
+      kind: StatefulSet
+      name: loomcache

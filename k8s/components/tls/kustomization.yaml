@@ -17,7 +17,7 @@ configMapGenerator:
       - LOOMCACHE_TLS_CERT_FILE=/etc/loomcache/tls/tls.crt
       - LOOMCACHE_TLS_KEY_FILE=/etc/loomcache/tls/tls.key
       - LOOMCACHE_TLS_CA_CERT_FILE=/etc/loomcache/tls/ca.crt
-      # With the overlay `replicated`, port 26379 speaks TLS and sends its clients to 6380.
+      # With the component `sentinel`, port 26379 speaks TLS and sends its clients to 6380.
       - SENTINEL_TLS=yes
 patches:
   - path: stateful-set.yaml

@@ -234,7 +234,7 @@ class _Renderer:
 
 
 def apply_operations(thing, operations):
-    """A JSON patch that adds fields, and tests, replaces or removes anything."""
+    """A JSON patch that adds, tests, replaces or removes."""
     for operation in operations:
         *parents, last = (int(step) if step.isdigit() else step for step in operation["path"].split("/")[1:])
         place = thing
@@ -244,8 +244,10 @@ def apply_operations(thing, operations):
             assert place[last] == operation["value"], operation
         elif operation["op"] == "remove":
             del place[last]
+        elif operation["op"] == "add" and isinstance(last, int):
+            place.insert(last, operation["value"])
         else:
-            assert operation["op"] == "replace" or (operation["op"] == "add" and isinstance(last, str)), operation
+            assert operation["op"] in ("add", "replace"), operation
             place[last] = operation["value"]
 
 

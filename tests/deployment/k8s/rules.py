@@ -89,9 +89,7 @@ class Manifests:
                 for name, value in self.environment().items() if name.startswith(PREFIX)}
 
     def is_one_redis(self) -> bool:
-        given = self.settings()
-        is_implied = "cluster-standalone" in given or "cluster-allow-join" in given
-        return given.get("cluster-view", "one-redis" if is_implied else "") == "one-redis"
+        return self.settings().get("cluster-view") == "one-redis"
 
 
 def faults(things, definitions, dockerfile):

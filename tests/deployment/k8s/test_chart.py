@@ -25,21 +25,20 @@ TLS = {"enabled": True, "existingSecret": "loomcache-tls"}
 THREE = {"replicas": 3, "cluster": {"view": "redis-cluster", "bootstrapExpect": 3}}
 HA = THREE | {"antiAffinity": "hard", "persistence": {"size": "50Gi"}, "settings": {"threads": 2},
               "resources": {"requests": {"cpu": "2", "memory": "8Gi"}, "limits": {"memory": "8Gi"}}}
-REPLICATED = HA | {"cluster": {"bootstrapExpect": 3, "sentinel": True},
-                   "settings": {"threads": 1, "cluster-standalone": True}}
+ONE_REDIS = {"replicas": 3, "cluster": {"bootstrapExpect": 3}, "service": {"master": True}}
+SENTINEL = ONE_REDIS | {"cluster": {"bootstrapExpect": 3, "sentinel": True}}
 LIKE_OVERLAY: dict[str, Thing] = {
-    "one-redis": {"replicas": 3, "cluster": {"bootstrapExpect": 3}, "service": {"master": True}},
+    "one-redis": ONE_REDIS,
     "single": {"cluster": {"enabled": False}},
-    "growing": {},
+    "growing": {"service": {"master": True}},
     "ha": HA,
-    "cache": {"replicas": 3, "profile": "cache", "cluster": {"view": "forwarding", "bootstrapExpect": 3},
-              "persistence": {"size": "5Gi"}},
-    "replicated": REPLICATED,
-    "replicated-tls": REPLICATED | {"tls": TLS},
-    "dev": {"replicas": 3, "cluster": {"view": "forwarding", "bootstrapExpect": 3},
-            "persistence": {"enabled": False, "size": "2Gi"},
-            "settings": {"maxmemory": "128mb", "loglevel": "verbose", "http-data": True},
-            "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "512Mi"}}},
+    "cache": {"replicas": 3, "profile": "cache", "cluster": {"view": "forwarding", "bootstrapExpect": 3}},
+    "sentinel": SENTINEL,
+    "sentinel-tls": SENTINEL | {"tls": TLS},
+    "dev": ONE_REDIS | {
+        "persistence": {"enabled": False, "size": "2Gi"},
+        "settings": {"maxmemory": "128mb", "loglevel": "verbose", "http-data": True},
+        "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "512Mi"}}},
 }
 MONITORED = {"metrics": {"serviceMonitor": True, "alerts": True, "dashboard": True}}
 EVERYTHING = MONITORED | {
@@ -67,11 +66,8 @@ def essence(things: list[Thing]) -> Thing:
     """What a deployment does, however its objects spell it."""
     manifests = rules.Manifests(copy.deepcopy(things))
     settings = manifests.settings()
-    if settings.get("cluster-enabled") and "cluster-view" not in settings:
-        one_redis = "cluster-standalone" in settings or "cluster-allow-join" in settings
-        other = "forwarding" if settings.pop("cluster-forward", None) else "redis-cluster"
-        settings["cluster-view"] = "one-redis" if one_redis else other
-    if settings.get("threads") == "auto":  # Only the chart can tell whether its image knows that word.
+    settings.setdefault("cluster-view", "redis-cluster")
+    if settings.get("threads") == "auto":  # Only the chart has this default.
         del settings["threads"]
     manifests.container.pop("envFrom", None)
     del manifests.container["env"]
@@ -99,7 +95,7 @@ def claims(generation: str) -> list[Thing]:
 def upgraded_from(replicas: int, earlier: list[Thing] | None = None, **values: Thing) -> list[Thing]:
     """What is in Kubernetes, with the marks by which Helm knows its objects."""
     things = [thing for thing in helm.template({"replicas": replicas} | values, earlier)
-              if thing["kind"] in ("Secret", "StatefulSet", "ConfigMap")]
+              if thing["kind"] in ("Secret", "StatefulSet")]
     for thing in things:
         thing["metadata"].setdefault("annotations", {}).update(
             {"meta.helm.sh/release-name": "loomcache", "meta.helm.sh/release-namespace": helm.NAMESPACE})
@@ -211,14 +207,9 @@ class Chart(unittest.TestCase):
         self.assertEqual([each for each in rules.Manifests(temporary).pod["volumes"] if each["name"] == "data"],
                          [{"name": "data", "emptyDir": {"sizeLimit": "10Gi"}}])
 
-    def test_threads_are_automatic_unless_they_are_set_or_the_installation_is_older(self) -> None:
-        def threads(values: Thing, existing: list[Thing] | None = None) -> str | None:
-            return rules.Manifests(helm.template(values, existing)).settings().get("threads")
-        before = upgraded_from(1)
-        self.assertEqual([threads({}), threads({}, before), threads({"settings": {"threads": 3}})],
-                         ["auto", "auto", "3"])
-        del helm.one(before, "ConfigMap", "loomcache")["data"]["LOOMCACHE_THREADS"]
-        self.assertEqual([threads({}, before), threads({"settings": {"io-threads": 3}})], [None] * 2)
+    def test_threads_are_automatic_unless_they_are_set(self) -> None:
+        for given, expected in ({}, "auto"), ({"threads": 3}, "3"), ({"io-threads": 3}, None):
+            self.assertEqual(rules.Manifests(helm.template({"settings": given})).settings().get("threads"), expected)
 
     def test_the_service_prefers_the_zone_of_the_client_where_kubernetes_can(self) -> None:
         cases: list[tuple[Thing, str, str | None]] = [
@@ -282,9 +273,8 @@ class Chart(unittest.TestCase):
 
     def test_a_pod_keeps_the_settings_of_its_own_revision(self) -> None:
         things = helm.template({"settings": {"masterauth": "$(POD_NAME)$$"}})
-        helm.one(things, "ConfigMap", "loomcache")["data"]["LOOMCACHE_PROFILE"] = "cache"
-        settings = rules.Manifests(things).settings()
-        self.assertEqual((settings.get("profile"), settings["masterauth"]), (None, "$(POD_NAME)$$"))
+        self.assertNotIn("ConfigMap", {thing["kind"] for thing in things})
+        self.assertEqual(rules.Manifests(things).settings()["masterauth"], "$(POD_NAME)$$")
 
     def test_only_the_claim_of_a_removed_node_stops_scaling_out(self) -> None:
         # A rollback leaves claims that no upgrade has drained.
@@ -310,6 +300,7 @@ class Chart(unittest.TestCase):
             ({"tiering": {"mode": "yes", "maxDisk": "10Gi"}}, "below persistence.size"),
             ({"tiering": {"mode": "yes"}, "persistence": {"size": "1Gi"}}, "no room for values"),
             ({"settings": {"tiering": True}}, "use tiering.mode"),
+            ({"settings": {"cluster-standalone": True}}, "use cluster.view"),
             ({"image": {"tag": "0.4.0"}}, "image.tag 0.4.0 is older"), ({"image": {"tag": "v0.3"}}, "is older"),
             ({"backup": {"s3": {"bucket": "b"}}}, "backup.s3.existingSecret")]
         for values, said in cases:

@@ -3,6 +3,7 @@
 
 import copy
 import os
+import re
 import runpy
 import shutil
 import subprocess
@@ -15,9 +16,8 @@ import render
 import rules
 import schema
 
-FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name)
-           for name in ("one-redis", "single", "growing", "ha", "dev", "replicated", "cache")}
-for FOLDER in ("everything", "prefixed", "replicated-tls", "one-redis-prefixed"):
+FOLDERS = {name: os.path.join(image.ROOT, "k8s", "overlays", name) for name in ("one-redis", "single", "ha")}
+for FOLDER in ("cache", "dev", "growing", "sentinel", "sentinel-tls", "everything", "prefixed", "one-redis-prefixed"):
     FOLDERS[FOLDER] = os.path.join(os.path.dirname(os.path.abspath(__file__)), FOLDER)
 
 
@@ -65,7 +65,7 @@ class Overlays(unittest.TestCase):
         self.assertEqual(kinds["one-redis"], always | {"Role", "RoleBinding"})
         self.assertEqual(kinds["ha"], always)
         self.assertEqual(kinds["cache"], always)
-        self.assertEqual(kinds["dev"], always | {"Secret", "Ingress"})
+        self.assertEqual(kinds["dev"], kinds["one-redis"] | {"Secret", "Ingress"})
         self.assertEqual(kinds["everything"], always | {"Ingress", "ServiceMonitor", "PrometheusRule"})
 
     def test_two_clusters_in_a_namespace_do_not_touch_each_other(self):
@@ -89,6 +89,12 @@ class Overlays(unittest.TestCase):
         binding = things["RoleBinding", name]
         self.assertEqual((binding["roleRef"]["name"], binding["subjects"][0]["name"]), (name, name))
 
+    def test_with_a_load_balancer_redis_cluster_forwards_and_one_redis_stays(self) -> None:
+        for name, view in ("everything", "forwarding"), ("prefixed", "forwarding"), ("one-redis-prefixed", "one-redis"):
+            manifests = rules.Manifests(render.render(FOLDERS[name]))
+            self.assertIn("LoadBalancer", {service["spec"].get("type") for service in manifests.of_kind("Service")})
+            self.assertEqual(manifests.settings()["cluster-view"], view)
+
     def admitted_after(self, folder: str, policy: str, rule: int, operation: dict[str, object]) -> set[int]:
         things = render.render(FOLDERS[folder])
         if policy == "loomcache-external":
@@ -98,12 +104,12 @@ class Overlays(unittest.TestCase):
         return {each for port in patched["ports"] for each in rules.admitted(rules.Manifests(things), port)}
 
     def test_with_tls_removing_port_6379_from_the_policy_closes_all_plaintext(self) -> None:
-        self.assertEqual(self.admitted_after("replicated-tls", "loomcache", 1, {"op": "remove", "path": "/ports/0"}),
+        self.assertEqual(self.admitted_after("sentinel-tls", "loomcache", 1, {"op": "remove", "path": "/ports/0"}),
                          {8080})
 
     def test_an_external_policy_that_is_patched_to_6380_admits_tls_and_only_tls(self) -> None:
         to_tls: dict[str, object] = {"op": "replace", "path": "/ports/0/port", "value": 6380}
-        self.assertEqual(self.admitted_after("replicated-tls", "loomcache-external", 0, to_tls), {6380, 6382})
+        self.assertEqual(self.admitted_after("sentinel-tls", "loomcache-external", 0, to_tls), {6380, 6382})
 
     def test_kube_prometheus_stack_finds_the_service_monitor(self):
         (monitor,) = rules.Manifests(render.render(FOLDERS["everything"])).of_kind("ServiceMonitor")
@@ -121,9 +127,9 @@ class Overlays(unittest.TestCase):
         self.assertIn(f"\n## {tag}\n", Path(image.ROOT, "CHANGELOG.md").read_text())
 
     def test_every_component_and_example_is_checked(self) -> None:
-        checked = "".join(render.read(folder, "kustomization.yaml") for name, folder in FOLDERS.items()
-                          if name.startswith(("everything", "one-redis")))
-        checked += render.read(FOLDERS["growing"], "kustomization.yaml")
+        checked = "".join(render.read(folder, "kustomization.yaml") for folder in FOLDERS.values())
+        checked += render.read(image.ROOT, "k8s/components/master/kustomization.yaml").replace("../", "/components/")
+        checked = re.sub("#.*", "", checked)
         for folder in [*Path(image.ROOT).glob("k8s/components/*"), *Path(image.ROOT).glob("k8s/examples/*")]:
             self.assertIn(f"/{folder.parent.name}/{folder.name}\n", checked)
 

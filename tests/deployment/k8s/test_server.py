@@ -253,7 +253,7 @@ class Formed(unittest.TestCase):
             self.addCleanup(pods[-1].__exit__)
         for pod in pods:
             pod.await_status("/readyz", 200)
-        if overlay.startswith("replicated"):
+        if manifests.is_one_redis():
             return pods
         # cluster_size counts the nodes that lead, and pods can be ready before leadership has spread.
         with pods[0].connect() as connection:
@@ -290,8 +290,8 @@ class Formed(unittest.TestCase):
                 self.assertNotIn(b"maxmemory_process:0\r", connection.call("INFO", "memory"))
                 self.assertEqual(connection.call("INCR", "visits"), count)
 
-    def test_replicated_pods_are_one_redis_whose_sentinels_name_a_pod(self) -> None:
-        pods = self.form("replicated")
+    def test_with_the_sentinel_component_pods_are_one_redis_and_name_a_pod(self) -> None:
+        pods = self.form("sentinel")
         for count, pod in enumerate(pods, 1):
             with pod.connect() as connection, Connection(26379, pod.host) as sentinel:
                 connection.call("SELECT", 1)
@@ -302,7 +302,7 @@ class Formed(unittest.TestCase):
                                  rb"^loomcache-\d\.loomcache-headless\..*:6379$")
 
     def test_with_the_tls_component_sentinel_names_the_tls_port(self) -> None:
-        pods = self.form("replicated-tls")
+        pods = self.form("sentinel-tls")
         trusted = ssl.create_default_context(cafile=self.certificates.path("ca.crt"))
         trusted.check_hostname = False
         with trusted.wrap_socket(socket.create_connection((pods[0].host, 26379), PATIENCE_SECONDS)) as secured:

@@ -7,6 +7,7 @@ components:
   - ../../../../k8s/components/cache
   - ../../../../k8s/components/separate-machines
   - ../../../../k8s/components/tls
+  - ../../../../k8s/components/external
   - ../../../../k8s/examples/dual-stack
 namePrefix: second-
 labels:

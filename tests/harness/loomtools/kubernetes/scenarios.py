@@ -276,7 +276,7 @@ def make_password(site: Site) -> None:
 
 
 def deploy(site: Site, name: str, pods: int, *components: str) -> None:
-    if name != "dev":
+    if "dev" not in components:
         make_password(site)
     site.apply(name, components)
     site.fill(pods)
@@ -288,10 +288,14 @@ def overlay(name: str, site: Site, *components: str) -> None:
         site.kubectl("rollout restart statefulset loomcache")
 
 
-def overlay_replicated(site: Site) -> None:
+def overlay_dev(site: Site) -> None:
+    overlay("one-redis", site, "dev", "ingress")
+
+
+def overlay_sentinel(site: Site) -> None:
     site.make_tls_secret()
     site.kubectl("create secret generic loomcache-users --from-literal=users.conf='user shop on >secret ~* +@read'")
-    overlay("replicated", site, "tls", "users", "dashboard")
+    overlay("one-redis", site, "sentinel", "tls", "users", "dashboard")
     with Connection(6379, site.host) as connection:
         connection.call("AUTH", "shop", "secret")
 
@@ -345,19 +349,19 @@ def overlay_single(site: Site) -> None:
     deploy(site, "single", 1)
     assert "nothing was scaled" in site.scale(3, succeeds=False)
     with site.step("become a cluster", 1, Allow.ERRORS):
-        site.apply("growing")
+        site.apply("one-redis", ["growing"])
     with site.step("grow to 3", 3):
         site.scale(3)
 
 
 def overlay_growing(site: Site) -> None:
-    deploy(site, "growing", 1)
+    deploy(site, "one-redis", 1, "growing")
     with site.step("grow to 5", 5):
         site.scale(5)
     with site.step("apply on the server's side, which is refused", 5):
-        assert ".spec.replicas" in site.apply("growing", options="--server-side", succeeds=False)
+        assert ".spec.replicas" in site.apply("one-redis", ["growing"], "--server-side", succeeds=False)
     with site.step("apply again, and undo that by scaling to 3", 3, Allow.ERRORS):
-        site.apply("growing")
+        site.apply("one-redis", ["growing"])
         site.await_pods(1)
         site.scale(3)
     assert site.claims() == 3
@@ -390,9 +394,10 @@ SCENARIOS: dict[str, Callable[[Site], None]] = {
     "template-twice": template_twice,
     "tls-only": tls_only,
     **{f"store-to-cache-{pods}": partial(store_to_cache, pods) for pods in (1, 3)},
-    **{f"overlay-{name}": partial(overlay, name) for name in ("cache", "dev", "ha")},
+    "overlay-dev": overlay_dev,
+    "overlay-ha": partial(overlay, "ha"),
     "overlay-growing": overlay_growing,
-    "overlay-replicated": overlay_replicated,
+    "overlay-sentinel": overlay_sentinel,
     "overlay-single": overlay_single,
     "overlay-one-redis": overlay_one_redis,
     "upgrade-overlay": upgrade_overlay,

@@ -1,4 +1,4 @@
-"""A StatefulSet that begins with one pod, as in the overlay `growing`."""
+"""A StatefulSet that begins with one pod, as with the component `growing`."""
 
 from typing import Any
 

@@ -12,7 +12,7 @@ spec:
               containerPort: 26379
           env:
             # Only the TLS component has this key. It cannot set the variable itself, because
-            # overlays without a Sentinel port would refuse it.
+            # pods without a Sentinel port would refuse it.
             - name: LOOMCACHE_SENTINEL_TLS
               valueFrom:
                 configMapKeyRef:

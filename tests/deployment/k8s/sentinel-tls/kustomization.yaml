@@ -2,6 +2,6 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - ../../../../k8s/overlays/replicated
+  - ../sentinel
 components:
   - ../../../../k8s/components/tls

@@ -1,0 +1,7 @@
+# One Redis with Sentinel's port, for the tests.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../../../../k8s/overlays/one-redis
+components:
+  - ../../../../k8s/components/sentinel
