@@ -32,7 +32,8 @@ EXPOSE 6379 6380 6381 6382 8080 16379 26379
 ENV LOOMCACHE_DIR=/var/lib/loomcache LOOMCACHE_PROTECTED_MODE=no
 # For `kubectl exec`, with a runtime that sets no PATH of its own.
 ENV PATH=/usr/local/bin
-# For `loomcache-admin restore -`. The volume is the only folder that can be written.
+# For `loomcache-admin restore -`. The volume is the only folder that can be written. A separate
+# emptyDir would make `kubectl drain` refuse to evict the pod.
 ENV TMPDIR=/var/lib/loomcache
 # The server itself is process 1: it gets SIGTERM, and hands its partitions over before it ends. It
 # listens on every address.

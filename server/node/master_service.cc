@@ -47,6 +47,9 @@ void MasterService::Tick(const Topology& topology, uint64_t now_ms) {
 // The term in the Service fences a node whose master is outdated, and the Service's version fences
 // a write that was delayed. Any node may remove a pod that is not ready, because that is never
 // wrong.
+//
+// The selector leaves readiness and addresses to Kubernetes. With an EndpointSlice of our own, the
+// Service would have no endpoints until a pod has reached the API.
 MasterService::Outcome MasterService::Review(const Selection& master, bool overrules) {
   const auto service = api_.Read(name_);
   if (!service) return {.selection = {}, .error = service.error()};

@@ -1,6 +1,8 @@
 {{- /*
 Before the StatefulSet shrinks, all data moves off the pods that leave. If that fails, Helm changes nothing.
-Afterwards the cluster forgets them. Both jobs ask pod 0, which always stays.
+Afterwards the cluster forgets them. Both jobs ask pod 0, which always stays. They have no API rights, and so
+leave the volumes. `whenScaled: Delete` would delete those, but also after a `kubectl scale` that drained nothing.
+A rollback has no hook: Helm would take it from the older revision, which cannot know of later pods.
 */ -}}
 {{- $name := include "loomcache.name" . }}
 {{- with include "loomcache.leaving" . }}

@@ -10,4 +10,8 @@ configMapGenerator:
       - LOOMCACHE_SENTINEL_PORT=26379
       - LOOMCACHE_SENTINEL_MASTER_NAME=mymaster
 patches:
-  - path: patches.yaml
+  - path: stateful-set.yaml
+  - path: services.yaml
+    target:
+      kind: Service
+      name: loomcache(-headless|-master)?

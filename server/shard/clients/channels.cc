@@ -18,6 +18,7 @@ namespace server {
 namespace {
 
 // StackExchange.Redis reads the roles of all its servers again after any message on this channel.
+// It ignores the message while it checks its servers, so ApplyPromotion is needed too.
 constexpr std::string_view kRolesChangedChannel = "__Booksleeve_MasterChanged";
 
 // In place of a ChannelKind: a keyspace notification for the clients whose commands are forwarded.

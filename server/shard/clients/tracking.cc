@@ -48,6 +48,7 @@ void Tracking::Track(TrackerPtr tracker, std::function<void()> done) {
 Tracking::TrackerPtr Tracking::TrackerFor(raft::NodeId from, const CallOrigin& origin) {
   if (!remote_.TracksReads(from, origin.client)) {
     if (!origin.tracks) return nullptr;
+    // The read may have arrived after kClientGone. The client's node then sends that again.
     Send(from, {RelayMessage::Kind::kTracking, origin.client});
   }
   TrackerPtr tracker = remote_.For(from, origin);  // A call that is not tracked updates NOLOOP too.

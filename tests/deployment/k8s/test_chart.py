@@ -30,7 +30,7 @@ SENTINEL = ONE_REDIS | {"cluster": {"bootstrapExpect": 3, "sentinel": True}}
 LIKE_OVERLAY: dict[str, Thing] = {
     "one-redis": ONE_REDIS,
     "single": {"cluster": {"enabled": False}},
-    "growing": {"service": {"master": True}},
+    "growing": {},
     "ha": HA,
     "cache": {"replicas": 3, "profile": "cache", "cluster": {"view": "forwarding", "bootstrapExpect": 3}},
     "sentinel": SENTINEL,

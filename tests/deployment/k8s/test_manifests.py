@@ -128,7 +128,6 @@ class Overlays(unittest.TestCase):
 
     def test_every_component_and_example_is_checked(self) -> None:
         checked = "".join(render.read(folder, "kustomization.yaml") for folder in FOLDERS.values())
-        checked += render.read(image.ROOT, "k8s/components/master/kustomization.yaml").replace("../", "/components/")
         checked = re.sub("#.*", "", checked)
         for folder in [*Path(image.ROOT).glob("k8s/components/*"), *Path(image.ROOT).glob("k8s/examples/*")]:
             self.assertIn(f"/{folder.parent.name}/{folder.name}\n", checked)

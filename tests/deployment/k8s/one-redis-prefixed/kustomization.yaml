@@ -5,6 +5,7 @@ resources:
   - ../../../../k8s/overlays/one-redis
 components:
   - ../../../../k8s/components/cache
+  - ../../../../k8s/components/growing
   - ../../../../k8s/components/separate-machines
   - ../../../../k8s/components/tls
   - ../../../../k8s/components/external

@@ -19,23 +19,3 @@ spec:
                   name: loomcache
                   key: SENTINEL_TLS
                   optional: true
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: loomcache
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      targetPort: sentinel
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: loomcache-headless
-spec:
-  ports:
-    - name: sentinel
-      port: 26379
-      targetPort: sentinel
