@@ -10,6 +10,7 @@ foreach(check IN ITEMS check surface)
 endforeach()
 
 # These are skipped without RELEASED_SERVER: see tests/run build-released.
+loom_test(upgrade.views 600 tests/run tests/system/replicated/test_upgrade_views.py ${server})
 loom_test(upgrade.mixed 600 tests/run tests/system/replicated/test_upgrade.py ${server})
 loom_test(upgrade.chain 600 tests/run tests/system/replicated/test_upgrade_chain.py ${server})
 

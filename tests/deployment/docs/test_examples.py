@@ -64,6 +64,14 @@ class Examples(case.Case):
                     subprocess.run(["bash", "-ec", "\n".join(script)], cwd=home, check=True, env=os.environ | {
                         "XDG_STATE_HOME": home, "PATH": f"{programs}:{os.environ['PATH']}"})
 
+    def test_the_script_names_its_option_for_one_redis(self) -> None:
+        for others in ["--standalone"], ["--", "--cluster-view", "one-redis"]:
+            with tempfile.TemporaryDirectory() as folder:
+                ended = subprocess.run([f"{ROOT}/tools/cluster", "start", "--dir", folder, *others],
+                                       capture_output=True, text=True, timeout=60, check=False)
+                self.assertEqual((ended.returncode, os.listdir(folder)), (2, []))
+                self.assertIn("use --one-redis", ended.stderr)
+
     def test_the_cluster_of_readme_survives_the_kill_of_a_follower_or_the_master(self) -> None:
         if not os.environ.get(own_network.MARK):
             self.skipTest("its ports are fixed, so it needs a network namespace")

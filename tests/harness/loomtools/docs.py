@@ -8,7 +8,8 @@ FOLDERS = "base|resp|raft|storage|discovery|server|tests|tools|k8s|docs"
 PROGRAM_OPTIONS = {"help", "version", "check-config"}
 NOT_SETTINGS = re.compile(r"seed-\d+|failpoints|binary|released")  # Other LOOMCACHE_ variables.
 # Only the changelog has these, with the step to take.
-REMOVED = {"pod-labels-master", "cluster-forward", "cluster-standalone"}
+REMOVED = {"pod-labels-master", "cluster-forward", "cluster-standalone",
+           *(f"k8s/overlays/{name}" for name in ("cache", "dev", "growing", "replicated"))}
 INSTALLED = re.compile(r"tools/(admin|cluster|copy-from-redis|inspect)(?![\w/-])")  # As loomcache-NAME.
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 
@@ -34,6 +35,7 @@ class Manual:
         patterns = "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs/**/*.md"
         self.pages = [self.root / "README.md", *(page for each in patterns for page in sorted(self.root.glob(each)))]
         self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/platform/config/*.cc")))
+        self.settings -= REMOVED
         rows = re.findall(r'\.name = "([^"]+)"',
                           self._read("server/commands/docs/*_docs.cc", "server/families/**/*.cc"))
         self.commands = {name.upper().replace("|", " ") for name in rows}
@@ -88,8 +90,8 @@ class Manual:
             else:
                 missing += self._code(previous + line)
                 previous = ""
-            known = {f"name {name}" for name in REMOVED} if page.name == "CHANGELOG.md" else set()
-            yield from ((number, what) for what in dict.fromkeys(missing) if what not in known)
+            known = REMOVED if page.name == "CHANGELOG.md" else set()
+            yield from ((number, what) for what in dict.fromkeys(missing) if what.partition(" ")[2] not in known)
 
     def _links(self, page: Path, line: str) -> Iterator[str]:
         for path, anchor in LINK.findall(line):
