@@ -17,8 +17,7 @@ int64_t CountPartitions(Connection& connection) {
   const Result<Reply> reply = connection.Call({"CLUSTER", "INFO"});
   const int64_t shown =
       reply ? NumberField(client::ParseInfo(reply->text), "cluster_partitions") : 0;
-  return shown > 0 ? shown
-                   : base::ParseNumber<int>(AskSetting(connection, "partitions")).value_or(1);
+  return std::max<int64_t>(shown, 1);
 }
 
 }  // namespace
