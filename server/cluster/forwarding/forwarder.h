@@ -1,4 +1,4 @@
-// Forwards local clients' commands to leaders on other nodes, if the view says so. It tracks calls
+// Forwards local clients' commands to leaders on other nodes (see cluster-view). It tracks calls
 // in flight across broken links and leader changes, and uses no I/O or clock. Each shard has one,
 // and all calls for a partition pass through that partition's shard.
 //

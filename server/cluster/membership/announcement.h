@@ -93,7 +93,7 @@ struct Announcement {
   int protocol_min = kPeerProtocolMin;
   FeatureSet features;  // Those that it supports, and that this program knows.
   uint32_t call_format = kCallFormat;
-  bool forwards = false;       // cluster-forward
+  bool forwards = false;       // Its cluster-view is not redis-cluster.
   std::string cluster;         // Empty until the node belongs to a cluster.
   std::string node;            // 40 hex digits.
   int port = 0;                // 0: only with TLS.

@@ -315,11 +315,7 @@ struct Settings {
   int64_t rebalance_bandwidth = 0;    // Bytes a second that this node sends; 0: no limit.
 
   // What clients see of a cluster.
-  ClusterView cluster_view = {};  // On all client ports but redis_cluster_port.
-  // What CONFIG shows for cluster-standalone and cluster-forward. Only server/platform/config reads
-  // them.
-  bool shown_cluster_standalone = false;
-  bool shown_cluster_forward = false;
+  ClusterView cluster_view = {};            // On all client ports but redis_cluster_port.
   int64_t redis_cluster_port = 0;           // 0: none.
   int64_t redis_cluster_announce_port = 0;  // 0: the real one.
   int64_t redis_cluster_replica_port = 0;   // 0: none.
