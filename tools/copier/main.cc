@@ -1,11 +1,10 @@
 // loomcache-copy-from-redis: chooses how to copy, and turns errors into messages.
 #include <algorithm>
-#include <cstdio>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "server/transfer/redis/load_errors.h"
+#include "tools/command_line.h"
 #include "tools/copier/file_copy.h"
 #include "tools/copier/live_copy.h"
 #include "tools/copier/scan_copy.h"
@@ -13,18 +12,10 @@
 namespace copier {
 namespace {
 
-constexpr char kUsage[] =
-    "usage: loomcache-copy-from-redis [--follow] [--replace] [--scan] OLD NEW\n";
-constexpr char kHelp[] = R"(
-Copies all data from Redis or Valkey to LoomCache: from files, or from a server
-while clients keep writing to it.
-
-  OLD        a URL, an RDB file, an append-only file, a manifest or its directory
-  NEW        a URL
-  --follow   keep copying changes until Ctrl-C or SIGTERM
-  --replace  copy although the new server holds keys already
-  --scan     use SCAN and DUMP, so that the old server does not fork
-
+constexpr char kSummary[] =
+    "Copies all data from Redis or Valkey to LoomCache: from files, or from a server\n"
+    "while clients keep writing to it.\n";
+constexpr char kNotes[] = R"(Examples:
   loomcache-copy-from-redis dump.rdb redis://new:6379
   loomcache-copy-from-redis redis://old:6379 redis://new:6379 --follow
 
@@ -42,11 +33,11 @@ reports that and exits.
 
 If PSYNC is refused, as on managed services, the tool uses SCAN, DUMP and
 keyspace events, which miss FLUSHDB, FLUSHALL and SWAPDB. If CONFIG is blocked
-too, first set notify-keyspace-events to AE in the service's own parameters.
-)";
+too, first set notify-keyspace-events to AE in the service's own parameters.)";
 
 struct Arguments {
-  Words places;  // The old one and the new one.
+  std::string old_place;
+  std::string new_place;
   bool follows = false;
   bool replaces = false;
   bool scans = false;
@@ -69,7 +60,7 @@ std::map<std::string, int64_t> CountEvictions(Keyspace& keyspace) {
 }
 
 void CopyServer(const Arguments& arguments, Keyspace& keyspace, Report& report) {
-  const Result<client::Url> url = ReadUrl(arguments.places[0]);
+  const Result<client::Url> url = ReadUrl(arguments.old_place);
   if (!report.Check(url)) return;
   Result<Source> source = Source::Open(*url);
   if (!source) return report.Stop("the old server: " + source.error().what);
@@ -94,11 +85,11 @@ void CopyPath(const std::string& path, Keyspace& keyspace, Report& report) {
 }
 
 void Copy(const Arguments& arguments, Report& report) {
-  const bool is_live = IsUrl(arguments.places[0]);
+  const bool is_live = IsUrl(arguments.old_place);
   if (!is_live && (arguments.follows || arguments.scans)) {
     return report.Stop("--follow and --scan need a running server, named as redis://host:port");
   }
-  const Result<client::Url> url = ReadUrl(arguments.places[1]);
+  const Result<client::Url> url = ReadUrl(arguments.new_place);
   if (!report.Check(url)) return;
   Result<Target> target = Target::Open(*url, {.name = "the new server",
                                               .advice = kBeginAnew,
@@ -114,7 +105,7 @@ void Copy(const Arguments& arguments, Report& report) {
   Keyspace keyspace(*target, report, *holds_keys);
   const std::map<std::string, int64_t> before = CountEvictions(keyspace);
   is_live ? CopyServer(arguments, keyspace, report)
-          : CopyPath(arguments.places[0], keyspace, report);
+          : CopyPath(arguments.old_place, keyspace, report);
   int64_t evicted = 0;
   for (const auto& [process, count] : CountEvictions(keyspace)) {
     if (before.contains(process)) evicted += std::max<int64_t>(count - before.at(process), 0);
@@ -124,35 +115,19 @@ void Copy(const Arguments& arguments, Report& report) {
                 " keys meanwhile: raise its maxmemory");
 }
 
-int RefuseArguments(const std::string& why) {
-  std::fputs(kUsage, stderr);
-  Warn(why);
-  return 2;
-}
-
-int Main(const Words& words) {
+int Main(int argc, char** argv) {
   Arguments arguments;
-  bool has_options = true;
-  for (const std::string& word : words) {
-    if (!has_options || !word.starts_with('-')) {
-      arguments.places.push_back(word);
-    } else if (word == "--") {
-      has_options = false;
-    } else if (word == "--follow") {
-      arguments.follows = true;
-    } else if (word == "--replace") {
-      arguments.replaces = true;
-    } else if (word == "--scan") {
-      arguments.scans = true;
-    } else if (word == "--help" || word == "-h") {
-      std::printf("%s%s", kUsage, kHelp);
-      return 0;
-    } else {
-      return RefuseArguments("unknown option " + server::QuotedExcerpt(word));
-    }
-  }
-  if (arguments.places.size() != 2)
-    return RefuseArguments("name the old server or file, and the new server");
+  CLI::App app(kSummary, "loomcache-copy-from-redis");
+  app.add_option("OLD", arguments.old_place,
+                 "A URL, an RDB file, an append-only file, a manifest or its directory")
+      ->required();
+  app.add_option("NEW", arguments.new_place, "A URL")->required();
+  app.add_flag("--follow", arguments.follows, "Keep copying changes until Ctrl-C or SIGTERM");
+  app.add_flag("--replace", arguments.replaces, "Copy although the new server holds keys already");
+  app.add_flag("--scan", arguments.scans,
+               "Use SCAN and DUMP, so that the old server does not fork");
+  app.footer(kNotes);
+  command_line::ParseOrExit(app, argc, argv);
   CatchSignals();
   Report report;
   Copy(arguments, report);
@@ -162,4 +137,4 @@ int Main(const Words& words) {
 }  // namespace
 }  // namespace copier
 
-int main(int argc, char** argv) { return copier::Main({argv + 1, argv + argc}); }
+int main(int argc, char** argv) { return copier::Main(argc, argv); }

@@ -1,15 +1,14 @@
-// Shows what a data directory holds; tools/inspect describes the arguments.
+// loomcache-inspect: shows what a data directory holds.
 #include <unistd.h>
 
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
 #include <optional>
 #include <string>
-#include <string_view>
-#include <vector>
 
+#include "base/parse_number.h"
+#include "tools/command_line.h"
 #include "tools/inspector/inspection.h"
 #include "tools/inspector/print.h"
 #include "tools/inspector/read_only_disk.h"
@@ -29,31 +28,22 @@ struct Arguments {
   std::optional<storage::PartitionId> partition;
 };
 
-std::optional<Arguments> Parse(const std::vector<std::string_view>& words) {
+Arguments Parse(int argc, char** argv) {
   Arguments out;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const std::string_view word = words[i];
-    if (word == "--json") {
-      out.json = true;
-    } else if (word == "--records") {
-      out.records = true;
-    } else if (word == "--verify") {
-      out.verify = true;
-    } else if (word == "--force") {
-      out.force = true;
-    } else if (word == "--partition" && i + 1 < words.size()) {
-      const std::string_view text = words[++i];
-      storage::PartitionId id = 0;
-      const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-      if (error != std::errc() || at != text.data() + text.size()) return std::nullopt;
-      out.partition = id;
-    } else if (!word.starts_with("-") && out.path.empty()) {
-      out.path = word;
-    } else {
-      return std::nullopt;
-    }
-  }
-  if (out.path.empty()) return std::nullopt;
+  // CLI11 would read 010 as an octal number.
+  const CLI::callback_t take_partition = [&](const CLI::results_t& values) {
+    out.partition = base::ParseNumber<storage::PartitionId>(values.front());
+    return out.partition.has_value();
+  };
+  CLI::App app("Shows what a data directory holds, and changes nothing.", "loomcache-inspect");
+  app.add_option("DIRECTORY", out.path, "The data directory")->required();
+  app.add_option("--partition", take_partition, "Only this partition")->type_name("N");
+  app.add_flag("--records", out.records, "List every log record");
+  app.add_flag("--verify", out.verify, "Read the checkpoints completely");
+  app.add_flag("--json", out.json, "Write JSON");
+  app.add_flag("--force", out.force, "Read a directory that a server is using");
+  app.footer("Exits with 0 if the data is sound, 2 if it is damaged, 1 if it could not be read.");
+  command_line::ParseOrExit(app, argc, argv, kCannot);
   return out;
 }
 
@@ -133,15 +123,4 @@ int Run(const Arguments& arguments) {
 
 }  // namespace
 
-int main(int count, char** words) {
-  const std::optional<Arguments> arguments =
-      Parse(std::vector<std::string_view>(words + 1, words + count));
-  if (!arguments) {
-    const bool is_asked_for = count == 2 && std::string_view(words[1]) == "--help";
-    (is_asked_for ? std::cout : std::cerr)
-        << "usage: " << words[0]
-        << " <dir> [--partition N] [--records] [--verify] [--json] [--force]\n";
-    return is_asked_for ? 0 : kCannot;
-  }
-  return Run(*arguments);
-}
+int main(int argc, char** argv) { return Run(Parse(argc, argv)); }

@@ -1,34 +1,16 @@
 // bench_client: a load generator for what redis-benchmark cannot do: commands in pairs (SET +
 // WAIT), keys over a whole cluster, requests at fixed times. Prints one line of JSON.
 //
-//   bench_client --nodes host:port,... [--cluster 1] [--connections 50] [--pipeline 1]
-//                [--requests N | --seconds S | --until-eof 1] [--rate R | --phases R,R,...]
-//                [--operation set|get|incr] [--keys N]
-//                [--key-bytes 16] [--value-bytes 32] [--sequential 1] [--follow-up "WAIT 1 0"]
-//                [--follow-up-apart 1] [--operation transfer|transfer-script [--partitions N]]
-//                [--commands "MULTI; SET __key__ __value__; INCR count:__key__; EXEC"]
-//                [--zipf 0.99] [--hottest N] [--text FILE]
-//                [--values keyed|random] [--write-percent 10] [--ttl S] [--memcached 1]
-//
 // With --phases, a line for each pipeline comes first: its due time, its latency and its errors.
 #include <cstdio>
-#include <cstdlib>
 #include <fstream>
-#include <sstream>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "tests/bench/load/generator.h"
+#include "tools/command_line.h"
 
 namespace {
-
-std::vector<std::string> Split(const std::string& text) {
-  std::vector<std::string> parts;
-  std::istringstream stream(text);
-  for (std::string part; std::getline(stream, part, ',');) parts.push_back(part);
-  return parts;
-}
 
 double Percentile(const std::vector<uint32_t>& sorted, double percent) {
   if (sorted.empty()) return 0;
@@ -36,84 +18,55 @@ double Percentile(const std::vector<uint32_t>& sorted, double percent) {
   return sorted[at < sorted.size() ? at : sorted.size() - 1] / 1000.0;
 }
 
-bool Parse(int argc, char** argv, load::GeneratorOptions& options) {
-  for (int i = 1; i + 1 < argc; i += 2) {
-    const std::string name = argv[i];
-    const char* value = argv[i + 1];
-    const auto number = std::strtoull(value, nullptr, 10);
-    if (name == "--nodes") {
-      options.nodes = Split(value);
-    } else if (name == "--cluster") {
-      options.cluster = number != 0;
-    } else if (name == "--connections") {
-      options.connections = static_cast<uint32_t>(number);
-    } else if (name == "--pipeline") {
-      options.pipeline = static_cast<uint32_t>(number);
-    } else if (name == "--requests") {
-      options.requests = number;
-    } else if (name == "--seconds") {
-      options.seconds = std::strtod(value, nullptr);
-    } else if (name == "--until-eof") {
-      options.until_eof = number != 0;
-    } else if (name == "--rate") {
-      options.rate = std::strtod(value, nullptr);
-    } else if (name == "--phases") {
-      for (const std::string& rate : Split(value))
-        options.phases.push_back(std::strtod(rate.c_str(), nullptr));
-    } else if (name == "--operation") {
-      options.workload.operation = value;
-    } else if (name == "--commands") {
-      options.workload.commands = value;
-    } else if (name == "--keys") {
-      options.workload.keys = number;
-    } else if (name == "--partitions") {
-      options.workload.partitions = static_cast<uint32_t>(number);
-    } else if (name == "--key-bytes") {
-      options.workload.key_bytes = number;
-    } else if (name == "--value-bytes") {
-      options.workload.value_bytes = number;
-    } else if (name == "--sequential") {
-      options.workload.sequential = number != 0;
-    } else if (name == "--follow-up") {
-      options.workload.follow_up = value;
-    } else if (name == "--follow-up-apart") {
-      options.workload.follow_up_apart = number != 0;
-    } else if (name == "--zipf") {
-      options.workload.zipf = std::strtod(value, nullptr);
-    } else if (name == "--hottest") {
-      options.workload.hottest = number;
-    } else if (name == "--values" && std::string_view(value) == "keyed") {
-      options.workload.values = load::Values::kKeyed;
-    } else if (name == "--values" && std::string_view(value) == "random") {
-      options.workload.values = load::Values::kRandom;
-    } else if (name == "--text") {
-      options.workload.values = load::Values::kText;
-      std::ifstream file(value);
-      std::getline(file, options.workload.text, '\0');
-    } else if (name == "--write-percent") {
-      options.workload.write_percent = static_cast<uint32_t>(number);
-    } else if (name == "--ttl") {
-      options.workload.ttl_s = static_cast<uint32_t>(number);
-    } else if (name == "--memcached") {
-      options.workload.memcached = number != 0;
-    } else if (name == "--seed") {
-      options.workload.seed = number;
-    } else {
-      std::fprintf(stderr, "unknown option %s\n", name.c_str());
-      return false;
-    }
+load::GeneratorOptions Parse(int argc, char** argv) {
+  load::GeneratorOptions options;
+  load::WorkloadOptions& workload = options.workload;
+  std::string values;
+  std::string text_path;
+  CLI::App app("tests/bench/load/generator.h and workload.h explain the options.", "bench_client");
+  app.add_option("--nodes", options.nodes)->delimiter(',')->required();
+  app.add_option("--pipeline", options.pipeline)->check(CLI::PositiveNumber);
+  app.add_option("--phases", options.phases)->delimiter(',');
+  app.add_option("--cluster", options.cluster);
+  app.add_option("--connections", options.connections);
+  app.add_option("--requests", options.requests);
+  app.add_option("--seconds", options.seconds);
+  app.add_option("--until-eof", options.until_eof);
+  app.add_option("--rate", options.rate);
+  app.add_option("--operation", workload.operation);
+  app.add_option("--commands", workload.commands);
+  app.add_option("--keys", workload.keys);
+  app.add_option("--partitions", workload.partitions);
+  app.add_option("--key-bytes", workload.key_bytes);
+  app.add_option("--value-bytes", workload.value_bytes);
+  app.add_option("--sequential", workload.sequential);
+  app.add_option("--follow-up", workload.follow_up);
+  app.add_option("--follow-up-apart", workload.follow_up_apart);
+  app.add_option("--zipf", workload.zipf);
+  app.add_option("--hottest", workload.hottest);
+  app.add_option("--write-percent", workload.write_percent);
+  app.add_option("--memcached", workload.memcached);
+  app.add_option("--seed", workload.seed);
+  app.add_option("--ttl", workload.ttl_s);
+  app.add_option("--values", values)->check(CLI::IsMember({"keyed", "random"}));
+  app.add_option("--text", text_path)->check(CLI::ExistingFile);
+  command_line::ParseOrExit(app, argc, argv);
+  if (values == "keyed") workload.values = load::Values::kKeyed;
+  if (values == "random") workload.values = load::Values::kRandom;
+  if (!text_path.empty()) {
+    workload.values = load::Values::kText;
+    std::getline(std::ifstream(text_path), workload.text, '\0');
   }
-  return !options.nodes.empty() && options.pipeline > 0 && load::IsValid(options.workload) &&
-         (options.requests > 0 || options.seconds > 0 || options.until_eof);
+  return options;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  load::GeneratorOptions options;
-  if (!Parse(argc, argv, options)) {
-    std::fprintf(stderr,
-                 "usage: bench_client --nodes host:port,... --requests N | --seconds S ...\n");
+  const load::GeneratorOptions options = Parse(argc, argv);
+  const bool ends = options.requests > 0 || options.seconds > 0 || options.until_eof;
+  if (!ends || !load::IsValid(options.workload)) {
+    std::fputs("The options conflict, or lack --requests, --seconds or --until-eof.\n", stderr);
     return 2;
   }
   const load::Report report = load::Generate(options);

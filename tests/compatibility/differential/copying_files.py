@@ -4,7 +4,7 @@ import os
 import pathlib
 import struct
 
-from copying_fixture import FORWARDING, LIBRARY, PEERS, Copying, fill, main, major, run, wait
+from copying_fixture import FORWARDING, LIBRARY, PEERS, Copying, Tool, fill, main, major, run, wait
 from loomtools import resp, server
 from old_payloads import crc64
 
@@ -23,6 +23,13 @@ class Files(Copying):
         path = self.folder() / name
         path.write_bytes(data)
         return path
+
+    def test_a_mistake_in_the_arguments_shows_no_password(self) -> None:
+        for word, says in (("redis://:sesame@127.0.0.1", "Too many"), ("--password=sesame", "--password"),
+                           ("-asesame", "-a")):
+            output = Tool(self.folder(), "old", "new", word).ends(2)
+            self.assertIn(says, output)
+            self.assertNotIn("sesame", output)
 
     def test_rdb_files_of_all_peers(self) -> None:
         for program in PEERS:

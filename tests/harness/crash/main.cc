@@ -1,10 +1,6 @@
 // crash_client: the load and the checks behind tests/run crash-test and the failover
 // benchmarks.
 //
-//   crash_client --nodes host:port,... [--partitions 16] [--patient 6] [--impatient 6]
-//                [--watchers 0] [--transactors 0] [--pipeline-order 0]
-//                [--seed 1] [--patient-ms 8000] [--probe-ms 3000] [--pace-ms 0] [--attempts 1]
-//
 // Reads commands from standard input and answers each with one line of JSON:
 //   start                     begins a round of load
 //   stop                      ends it; reports what was acknowledged and the pauses by partition
@@ -30,18 +26,12 @@
 #include "tests/harness/crash/round.h"
 #include "tests/simulation/linearizability/checker.h"
 #include "tests/simulation/linearizability/history_text.h"
+#include "tools/command_line.h"
 
 namespace {
 
 using crash::Round;
 using std::chrono::milliseconds;
-
-std::vector<std::string> Split(const std::string& text) {
-  std::vector<std::string> parts;
-  std::istringstream stream(text);
-  for (std::string part; std::getline(stream, part, ',');) parts.push_back(part);
-  return parts;
-}
 
 // Keys, errors and reports are plain text; only quotes and line feeds need care.
 std::string Quoted(const std::string& text) {
@@ -152,23 +142,20 @@ void PrintVerdict(const crash::Verdict& verdict, uint64_t unreadable) {
 
 crash::LoadOptions ParseArguments(int argc, char** argv) {
   crash::LoadOptions options;
-  for (int i = 1; i + 1 < argc; i += 2) {
-    const std::string name = argv[i];
-    const char* value = argv[i + 1];
-    const auto number = std::strtoull(value, nullptr, 10);
-    if (name == "--nodes") options.nodes = Split(value);
-    if (name == "--partitions") options.partitions = static_cast<uint32_t>(number);
-    if (name == "--patient") options.patient = static_cast<uint32_t>(number);
-    if (name == "--impatient") options.impatient = static_cast<uint32_t>(number);
-    if (name == "--watchers") options.watchers = static_cast<uint32_t>(number);
-    if (name == "--transactors") options.transactors = static_cast<uint32_t>(number);
-    if (name == "--pipeline-order") options.checks_order = number != 0;
-    if (name == "--attempts") options.attempts = static_cast<int>(number);
-    if (name == "--patient-ms") options.patient_ms = static_cast<int>(number);
-    if (name == "--probe-ms") options.probe_ms = static_cast<int>(number);
-    if (name == "--pace-ms") options.pace_ms = static_cast<uint32_t>(number);
-    if (name == "--seed") options.seed = number;
-  }
+  CLI::App app("tests/harness/crash/round.h explains the options.", "crash_client");
+  app.add_option("--nodes", options.nodes)->delimiter(',')->required();
+  app.add_option("--partitions", options.partitions)->check(CLI::PositiveNumber);
+  app.add_option("--pipeline-order", options.checks_order);
+  app.add_option("--patient", options.patient);
+  app.add_option("--impatient", options.impatient);
+  app.add_option("--watchers", options.watchers);
+  app.add_option("--transactors", options.transactors);
+  app.add_option("--attempts", options.attempts);
+  app.add_option("--patient-ms", options.patient_ms);
+  app.add_option("--probe-ms", options.probe_ms);
+  app.add_option("--pace-ms", options.pace_ms);
+  app.add_option("--seed", options.seed);
+  command_line::ParseOrExit(app, argc, argv);
   return options;
 }
 
@@ -242,10 +229,6 @@ class Session {
 
 int main(int argc, char** argv) {
   const crash::LoadOptions options = ParseArguments(argc, argv);
-  if (options.nodes.empty() || options.partitions == 0) {
-    std::fprintf(stderr, "usage: crash_client --nodes host:port,... [--partitions N]\n");
-    return 2;
-  }
   std::signal(SIGPIPE, SIG_IGN);  // Nodes are expected to disappear.
   Session session(options);
   for (std::string line; std::getline(std::cin, line);) {

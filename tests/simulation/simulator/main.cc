@@ -150,9 +150,9 @@ int main(int count, char** words) {
   std::string error;
   auto options =
       simulator::ParseOptions({words + 1, words + count}, std::getenv("LOOM_SEED"), error);
-  if (!options) return Refuse(error + "\n" + simulator::Usage());
-  if (options->help) {
-    fmt::print("{}", simulator::Usage());
+  if (!options) return Refuse(error + "\nSee --help.");
+  if (!options->help.empty()) {
+    fmt::print("{}", options->help);
     return 0;
   }
   if (options->seed) {

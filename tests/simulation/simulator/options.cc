@@ -1,145 +1,105 @@
 #include "tests/simulation/simulator/options.h"
 
-#include <charconv>
+#include <CLI/CLI.hpp>
+#include <set>
 
+#include "base/parse_number.h"
 #include "tests/simulation/workloads/workloads.h"
 
 namespace simulator {
 namespace {
 
-constexpr double kSecondsMax = 1e9;
-constexpr uint64_t kNodesMax = 9;
-
-// Of the whole text, and within the bounds.
-template <typename T>
-bool Number(std::string_view text, T min, T max, T& out) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return error == std::errc() && end == text.data() + text.size() && out >= min && out <= max;
-}
+constexpr int kSecondsMax = 1'000'000'000;
+constexpr size_t kNodesMax = 9;
+constexpr size_t kJobsMax = 64;
 
 bool Nodes(std::string_view text, sim::PlanLimits& limits) {
   const size_t dash = text.find('-');
-  uint64_t min = 0;
-  uint64_t max = 0;
-  if (!Number<uint64_t>(text.substr(0, dash), 1, kNodesMax, min)) return false;
-  if (dash == std::string_view::npos) {
-    max = min;
-  } else if (!Number<uint64_t>(text.substr(dash + 1), min, kNodesMax, max)) {
-    return false;
-  }
-  limits.nodes_min = min;
-  limits.nodes_max = max;
-  return true;
+  limits.nodes_min = base::ParseNumber<size_t>(text.substr(0, dash)).value_or(0);
+  if (dash != std::string_view::npos) text.remove_prefix(dash + 1);
+  limits.nodes_max = base::ParseNumber<size_t>(text).value_or(0);
+  return limits.nodes_min >= 1 && limits.nodes_min <= limits.nodes_max &&
+         limits.nodes_max <= kNodesMax;
 }
 
-bool Faults(std::string_view names, sim::PlanLimits& limits) {
-  const auto faults = names == "none" ? sim::FaultSet() : sim::FaultSet::Parse(std::string(names));
+bool Faults(const std::string& names, sim::PlanLimits& limits) {
+  const auto faults = names == "none" ? sim::FaultSet() : sim::FaultSet::Parse(names);
   if (faults) limits.faults = *faults;
   return faults.has_value();
 }
 
-std::set<std::string_view> TraitNames() {
-  std::set<std::string_view> names;
-  for (const sim::Trait& trait : sim::kTraits) names.insert(trait.name);
-  for (const sim::Workload* workload : sim::kWorkloads) names.insert(workload->name);
-  return names;
-}
+void AddLimits(CLI::App& app, sim::PlanLimits& limits) {
+  std::set<std::string> traits;
+  for (const sim::Trait& trait : sim::kTraits) traits.emplace(trait.name);
+  for (const sim::Workload* workload : sim::kWorkloads) traits.emplace(workload->name);
+  const auto add_traits = [&](const std::string& option, const std::string& help, bool wanted) {
+    return app.add_option(option)
+        ->description(help)
+        ->take_all()
+        ->delimiter(',')
+        ->type_name("TRAIT,...")
+        ->check(CLI::IsMember(traits).description(""))
+        ->each([&limits, wanted](const std::string& name) { limits.traits[name] = wanted; });
+  };
+  add_traits("--with", "Every run has these traits", true);
+  add_traits("--without", "No run has these traits", false);
+  add_traits("--only", "Like --with, and excludes all other workloads", true);
+  const CLI::callback_t nodes = [&](const auto& values) { return Nodes(values[0], limits); };
+  const CLI::callback_t faults = [&](const auto& values) { return Faults(values[0], limits); };
+  app.add_option("--nodes", nodes, "From 1 to 9")->type_name("N|MIN-MAX");
+  app.add_option("--fault", faults, "Only these faults")->type_name("KIND,...|none");
+  app.add_option("--duration", limits.duration, "Simulated seconds of each run")
+      ->check(CLI::Range(1, kSecondsMax));
+  app.add_flag("--leaders", limits.checks_leaders, "Report a connected majority without a leader");
 
-bool Traits(std::string_view names, bool wanted, sim::PlanLimits& limits) {
-  const std::string_view name = names.substr(0, names.find(','));
-  limits.traits[std::string(name)] = wanted;
-  return TraitNames().contains(name) &&
-         (name == names || Traits(names.substr(name.size() + 1), wanted, limits));
-}
-
-// False if there is no such option that takes a value; `ok` says whether the value will do.
-bool TakeValue(std::string_view word, std::string_view value, Options& options, bool& ok) {
-  if (word == "--seed") {
-    uint64_t seed = 0;
-    ok = Number<uint64_t>(value, 0, UINT64_MAX, seed);
-    options.seed = seed;
-  } else if (word == "--minutes") {
-    ok = Number<double>(value, 1e-6, kSecondsMax / 60, options.seconds);
-    options.seconds *= 60;
-  } else if (word == "--seconds") {
-    ok = Number<double>(value, 1e-6, kSecondsMax, options.seconds);
-  } else if (word == "--seeds") {
-    ok = Number<uint64_t>(value, 1, UINT64_MAX, options.seeds_max);
-    options.seconds = kSecondsMax;
-  } else if (word == "--first") {
-    ok = Number<uint64_t>(value, 0, UINT64_MAX, options.first);
-  } else if (word == "--jobs") {
-    ok = Number<size_t>(value, 1, kJobsMax, options.jobs);
-  } else if (word == "--nodes") {
-    ok = Nodes(value, options.limits);
-  } else if (word == "--fault") {
-    ok = Faults(value, options.limits);
-  } else if (word == "--with" || word == "--without") {
-    ok = Traits(value, word == "--with", options.limits);
-  } else if (word == "--only") {
-    for (const sim::Workload* workload : sim::kWorkloads)
-      options.limits.traits.emplace(workload->name, false);
-    ok = Traits(value, /*wanted=*/true, options.limits);
-  } else if (word == "--duration") {
-    int64_t seconds = 0;
-    ok = Number<int64_t>(value, 1, int64_t{1} << 30, seconds);
-    options.limits.duration = seconds * sim::kSecond;
-  } else {
-    return false;
-  }
-  return true;
+  std::string footer = "Traits:";
+  for (const std::string& name : traits) footer.append(" ").append(name);
+  footer += "\nFaults:";
+  for (const std::string_view name : sim::kFaultNames) footer.append(" ").append(name);
+  app.footer(footer);
 }
 
 }  // namespace
 
-std::string Usage() {
-  std::string text =
-      "usage: simulator [--seed S | --minutes N | --seconds N | --seeds COUNT] [--first S]\n"
-      "  [--jobs J] [--nodes N | MIN-MAX] [--fault KIND,... | none] [--with TRAIT,...]\n"
-      "  [--without TRAIT,...] [--only TRAIT,...] [--duration SECONDS] [--twice] [--verbose]\n"
-      "  [--leaders]\n"
-      "--only is like --with, and excludes all other workloads\n"
-      "--twice runs each seed again, and compares the traces\n"
-      "--leaders also reports a majority that hears each other and elects no leader\ntraits:";
-  for (const std::string_view name : TraitNames()) text.append(" ").append(name);
-  text += "\nfaults:";
-  for (const std::string_view name : sim::kFaultNames) text.append(" ").append(name);
-  return text + "\n";
-}
-
 std::optional<Options> ParseOptions(const std::vector<std::string_view>& words,
                                     const char* environment_seed, std::string& error) {
   Options options;
-  for (size_t i = 0; i < words.size(); ++i) {
-    const std::string word(words[i]);
-    bool ok = true;
-    if (word == "--help" || word == "-h") {
-      options.help = true;
-    } else if (word == "--leaders") {
-      options.limits.checks_leaders = true;
-    } else if (word == "--verbose") {
-      options.verbose = true;
-    } else if (word == "--twice") {
-      options.twice = true;
-    } else if (const std::string_view value = i + 1 < words.size() ? words[i + 1] : "";
-               !TakeValue(word, value, options, ok)) {
-      return error = "unknown option " + word, std::nullopt;
-    } else if (i + 1 == words.size()) {
-      return error = word + " lacks a value", std::nullopt;
-    } else if (!ok) {
-      return error = word + " " + std::string(value) + " cannot be", std::nullopt;
-    } else {
-      ++i;
-    }
+  double minutes = 0;
+  CLI::App app("Runs whole clusters in simulated time.", "simulator");
+  app.option_defaults()->take_last();
+  app.add_option("--seed", options.seed, "Run this seed alone")
+      ->check(CLI::NonNegativeNumber.description(""));
+  app.add_option("--first", options.first, "Begin with this seed")
+      ->check(CLI::NonNegativeNumber.description(""));
+  app.add_option("--seeds", options.seeds_max, "Run this many seeds")
+      ->check(CLI::PositiveNumber.description(""));
+  app.add_option("--minutes", minutes, "Run seeds for this long");
+  app.add_option("--seconds", options.seconds, "Run seeds for this long");
+  app.add_option("--jobs", options.jobs, "Seeds at a time")->check(CLI::Range(size_t{1}, kJobsMax));
+  app.add_flag("--twice", options.twice, "Run each seed again, and compare the traces");
+  app.add_flag("--verbose", options.verbose);
+  AddLimits(app, options.limits);
+  try {
+    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
+  } catch (const CLI::CallForHelp&) {
+    options.help = app.help();
+    return options;
+  } catch (const CLI::ParseError& mistake) {
+    error = mistake.what();
+  }
+  if (app.count("--seeds") != 0 && app.count("--seconds") == 0) options.seconds = kSecondsMax;
+  if (app.count("--minutes") != 0) options.seconds = minutes * 60;
+  const bool is_in_range = options.seconds > 0 && options.seconds <= kSecondsMax;
+  if (error.empty() && !is_in_range) error = "the time to run is out of range";
+  options.limits.duration *= sim::kSecond;
+  for (const sim::Workload* workload : sim::kWorkloads) {
+    if (app.count("--only") != 0) options.limits.traits.emplace(workload->name, false);
   }
   if (environment_seed != nullptr) {
-    uint64_t seed = 0;
-    if (!Number<uint64_t>(environment_seed, 0, UINT64_MAX, seed)) {
-      return error = "LOOM_SEED=" + std::string(environment_seed) + " is not a number",
-             std::nullopt;
-    }
-    options.seed = seed;
+    options.seed = base::ParseNumber<uint64_t>(environment_seed);
+    if (!options.seed) error = "LOOM_SEED=" + std::string(environment_seed) + " is not a number";
   }
+  if (!error.empty()) return std::nullopt;
   return options;
 }
 

@@ -11,9 +11,6 @@
 
 namespace simulator {
 
-inline constexpr size_t kJobsMax = 64;
-std::string Usage();
-
 struct Options {
   std::optional<uint64_t> seed;  // This one alone.
   uint64_t first = 0;            // Else these, upwards; 0: drawn.
@@ -22,7 +19,7 @@ struct Options {
   size_t jobs = 1;
   bool verbose = false;
   bool twice = false;  // Each seed, and their hashes compared.
-  bool help = false;   // And nothing else.
+  std::string help;    // If it is not empty, nothing else is asked for.
   sim::PlanLimits limits;
 };
 

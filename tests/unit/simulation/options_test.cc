@@ -75,6 +75,9 @@ TEST_CASE("simulator options: what is asked for is what runs") {
   CHECK_FALSE(options->seed);
   CHECK(Parse({"--seed", "18446744073709551615"})->seed == UINT64_MAX);
   CHECK(Parse({"--seed", "1"}, "2")->seed == 2);
-  CHECK(Parse({"--help"})->help);
+  CHECK(Parse({"--help"})->help.find("--without") != std::string::npos);
+  const auto only = Parse({"--only", "moves", "--with", "cache", "--with", "dns"})->limits.traits;
+  CHECK((only.at("moves") && only.at("cache") && only.at("dns")));
+  CHECK_FALSE(only.at("transactions"));
   CHECK_FALSE(Parse({})->limits.checks_leaders);
 }
