@@ -52,7 +52,7 @@ loom_library(loom_families FOLDERS server/families CUT_BEFORE aggregation indexe
 loom_library(loom_shard FOLDERS server/shard PRECOMPILE server/client/session_context.h LINK loom_client loom_peer)
 loom_library(loom_node FOLDERS server/node LINK loom_observe loom_transfer)
 loom_library(loom_transfer FOLDERS server/transfer/psync server/transfer/backup LINK loom_shard loom_redis)
-loom_library(loom_observe FOLDERS server/web server/info LINK loom_shard loom_console)
+loom_library(loom_observe FOLDERS server/web server/info LINK loom_shard loom_console nlohmann_json::nlohmann_json)
 loom_library(loom_partition FOLDERS server/partition/execution PRECOMPILE server/call/call.h LINK loom_notification)
 loom_library(loom_replica FOLDERS server/partition/replica LINK loom_partition)
 loom_library(loom_client FOLDERS server/client LINK loom_transaction loom_host loom_forwarding)

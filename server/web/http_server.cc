@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "server/api/session.h"
 #include "server/http/console/files.h"
-#include "server/http/protocol/json_writer.h"
 #include "server/http/protocol/target.h"
 #include "server/platform/config/version.h"
 #include "server/platform/logging/logging.h"
@@ -33,12 +33,11 @@ size_t CrowdPartOf(size_t held_bytes) {
   return std::min<size_t>(held_bytes, 2 * http::kValueAtOnceBytes);
 }
 
-void CheckJson(const http::ReadyCheck& check, http::JsonWriter& json) {
-  json.Key(check.name).BeginObject();
-  json.Key("ok").Bool(check.ok);
-  if (check.waived) json.Key("waived").Bool(true);
-  json.Key("reason").Text(check.reason);
-  json.EndObject();
+base::Json CheckJson(const http::ReadyCheck& check) {
+  base::Json json = {{"ok", check.ok}};
+  if (check.waived) json["waived"] = true;
+  json["reason"] = check.reason;
+  return json;
 }
 
 }  // namespace
@@ -341,41 +340,33 @@ void HttpServer::Stopz(const http::Request&, Answer answer) {
 }
 
 void HttpServer::Health(const http::Request&, Answer answer) {
-  probes_.AskShards(ReportKind::kPartitions,
-                    [this, answer = std::move(answer)](const Reports& reports) {
-                      const http::ReadyFacts facts = probes_.FactsOf(reports);
-                      const http::ReadyVerdict verdict = probes_.Judge(facts);
-                      size_t leading = 0;
-                      for (const auto& report : reports) {
-                        if (!report) continue;
-                        for (const PartitionReport& partition : report->partitions) {
-                          if (partition.serving && !partition.control) ++leading;
-                        }
-                      }
-                      const NodeSummary node = node_.Summary();
-                      http::JsonWriter json;
-                      json.BeginObject();
-                      json.Key("status").Text(verdict.ready ? "ready" : "unready");
-                      json.Key("node").Text(node.id);
-                      json.Key("version").Text(kVersion);
-                      json.Key("uptime_seconds").Number(node.uptime_s);
-                      json.Key("partitions").BeginObject();
-                      json.Key("here").Number(static_cast<int64_t>(facts.partitions));
-                      json.Key("leading").Number(static_cast<int64_t>(leading));
-                      json.EndObject();
-                      if (facts.clustered) {
-                        json.Key("nodes").BeginObject();
-                        json.Key("expected").Number(static_cast<int64_t>(facts.expected_count));
-                        json.Key("connected").Number(static_cast<int64_t>(facts.connected.size()));
-                        json.EndObject();
-                      }
-                      json.Key("checks").BeginObject();
-                      for (const http::ReadyCheck& check : verdict.checks) CheckJson(check, json);
-                      json.EndObject().EndObject();
-                      answer({.status = verdict.ready ? 200 : 503,
-                              .headers = {{"Content-Type", "application/json"}},
-                              .body = json.text() + "\n"});
-                    });
+  probes_.AskShards(ReportKind::kPartitions, [this,
+                                              answer = std::move(answer)](const Reports& reports) {
+    const http::ReadyFacts facts = probes_.FactsOf(reports);
+    const http::ReadyVerdict verdict = probes_.Judge(facts);
+    size_t leading = 0;
+    for (const auto& report : reports) {
+      if (!report) continue;
+      for (const PartitionReport& partition : report->partitions) {
+        if (partition.serving && !partition.control) ++leading;
+      }
+    }
+    const NodeSummary node = node_.Summary();
+    base::Json json = {{"status", verdict.ready ? "ready" : "unready"},
+                       {"node", node.id},
+                       {"version", kVersion},
+                       {"uptime_seconds", node.uptime_s},
+                       {"partitions", {{"here", facts.partitions}, {"leading", leading}}}};
+    if (facts.clustered) {
+      json["nodes"] = {{"expected", facts.expected_count}, {"connected", facts.connected.size()}};
+    }
+    json["checks"] = base::Json::object();
+    for (const http::ReadyCheck& check : verdict.checks)
+      json["checks"][std::string(check.name)] = CheckJson(check);
+    answer({.status = verdict.ready ? 200 : 503,
+            .headers = {{"Content-Type", "application/json"}},
+            .body = base::ToText(json) + "\n"});
+  });
 }
 
 }  // namespace server

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/json.h"
 #include "base/parse_number.h"
 #include "tools/administration/frame/text.h"
 #include "tools/administration/session.h"
@@ -50,11 +51,7 @@ struct Change {
     return {};
   }
   Status Report(const std::string& message, const Nodes& nodes = {}) const {
-    JsonWriter json;
-    json.BeginObject().Key("finished").Bool(waits()).Key("message").Text(message);
-    json.Key("nodes").BeginArray();
-    for (const std::string& id : nodes.ids) json.Text(id);
-    context.terminal.PrintJson(json.EndArray().EndObject());
+    context.terminal.PrintJson({{"finished", waits()}, {"message", message}, {"nodes", nodes.ids}});
     context.terminal.Print(Printable(message) + "\n");
     return {};
   }

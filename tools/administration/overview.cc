@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/json.h"
 #include "tools/administration/frame/text.h"
 
 namespace administration {
@@ -62,23 +63,20 @@ uint64_t Field::number() const {
   return known() ? static_cast<uint64_t>(std::max<int64_t>(value_->integer, 0)) : 0;
 }
 
-void Field::Write(JsonWriter& json) const {
-  if (value_->type == Type::kInteger) {
-    json.Number(value_->integer);
-  } else if (value_->type == Type::kArray) {
-    json.BeginArray();
-    for (const Field item : items()) item.Write(json);
-    json.EndArray();
-  } else if (value_->type == Type::kMap) {
-    json.BeginObject();
-    const std::vector<Field> parts = items();
-    for (size_t i = 0; i + 1 < parts.size(); i += 2) {
-      if (parts[i + 1].known()) parts[i + 1].Write(json.Key(parts[i].text()));
-    }
-    json.EndObject();
-  } else {
-    json.Text(value_->text);
+base::Json Field::ToJson() const {
+  if (value_->type == Type::kInteger) return value_->integer;
+  const std::vector<Field> parts = items();
+  if (value_->type == Type::kArray) {
+    base::Json array = base::Json::array();
+    for (const Field item : parts) array.push_back(item.ToJson());
+    return array;
   }
+  if (value_->type != Type::kMap) return value_->text;
+  base::Json object = base::Json::object();
+  for (size_t i = 0; i + 1 < parts.size(); i += 2) {
+    if (parts[i + 1].known()) object[parts[i].text()] = parts[i + 1].ToJson();
+  }
+  return object;
 }
 
 std::vector<Field> NodesNamed(Field status, std::string_view name) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <nlohmann/json_fwd.hpp>
 #include <span>
 #include <string>
 #include <string_view>
@@ -21,7 +22,7 @@ class Field {
   bool known() const;
   std::string text() const;
   uint64_t number() const;
-  void Write(JsonWriter& json) const;  // Leaves out the unknown parts of maps.
+  nlohmann::ordered_json ToJson() const;  // Leaves out the unknown parts of maps.
 
  private:
   const client::Reply* value_;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "base/json.h"
 #include "tools/administration/frame/table.h"
 #include "tools/administration/frame/text.h"
 #include "tools/administration/session.h"
@@ -95,18 +96,12 @@ std::string Findings(Field status, std::string_view list = "findings") {
   return text;
 }
 
-void PrintAsJson(Terminal& terminal, Field status) {
-  JsonWriter json;
-  status.Write(json);
-  terminal.PrintJson(json);
-}
-
 Status ShowStatus(Context& context) {
   const bool with_partitions = context.arguments.Has("partitions");
   Session session(context);
   const Result<Field> status = session.Refresh(with_partitions);
   if (!status) return tl::unexpected(status.error());
-  PrintAsJson(context.terminal, *status);
+  context.terminal.PrintJson(status->ToJson());
   context.terminal.Print(Headline(*status) + Totals(*status) + "\n" + NodeTable(*status) +
                          (with_partitions ? "\n" + PartitionTable(*status) : "") +
                          Findings(*status));
@@ -132,7 +127,7 @@ Status Check(Context& context) {
   const std::string open =
       context.arguments.Has("production") ? Findings(*status, "checklist") : "";
   context.exit_code = verdict == "ok" ? (open.empty() ? 0 : 1) : verdict == "warning" ? 1 : 2;
-  PrintAsJson(context.terminal, *status);
+  context.terminal.PrintJson(status->ToJson());
   context.terminal.Print(Headline(*status) + Findings(*status) +
                          (open.empty() ? "" : "\nNot ready for production:\n" + open));
   return {};
@@ -193,10 +188,8 @@ Result<std::string> TopFrame(Context& context, Session& session) {
   const Result<client::Reply> history = session.Call(
       {"OVERVIEW", "HISTORY", "SINCE", std::to_string(since_ms)}, context.connector.timeout_ms());
   if (!history) return tl::unexpected(history.error());
-  JsonWriter json;
-  status->Write(json.BeginObject().Key("status"));
-  Field(&*history).Write(json.Key("history"));
-  context.terminal.PrintJson(json.EndObject());
+  context.terminal.PrintJson(
+      {{"status", status->ToJson()}, {"history", Field(&*history).ToJson()}});
   return Headline(*status) + Totals(*status) + "\n" + LoadTable(*status) +
          HistoryTable(Field(&*history));
 }

@@ -1,6 +1,7 @@
 // The command backup: fetches the cluster's RDB file as a replica would, and stores it.
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/parse_number.h"
 #include "server/transfer/redis/indexes/index_writer.h"
 #include "tools/administration/frame/text.h"
@@ -226,14 +227,9 @@ Status Backup(administration::Context& context) {
   context.terminal.Print("Wrote " + administration::Bytes(*size) + " to " +
                          administration::Printable(path) + " in " +
                          administration::Duration(duration_ms) + ".\n");
-  administration::JsonWriter json;
-  json.BeginObject().Key("file").Text(path).Key("bytes").Number(static_cast<int64_t>(*size));
-  json.Key("duration_ms").Number(static_cast<int64_t>(duration_ms)).Key("deleted").BeginArray();
-  for (const std::string& name : *deleted) {
-    context.terminal.Print("Deleted " + name + ".\n");
-    json.Text(name);
-  }
-  context.terminal.PrintJson(json.EndArray().EndObject());
+  for (const std::string& name : *deleted) context.terminal.Print("Deleted " + name + ".\n");
+  context.terminal.PrintJson(
+      {{"file", path}, {"bytes", *size}, {"duration_ms", duration_ms}, {"deleted", *deleted}});
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/json.h"
 #include "tools/administration/frame/text.h"
 #include "tools/backup/key_transfer.h"
 #include "tools/backup/restore_checks.h"
@@ -356,8 +357,7 @@ Status Restore(administration::Context& context) {
   std::string text = (only_checks ? "Checked " : "Restored and verified ") +
                      administration::Printable(source->title) + " in " +
                      administration::Duration(duration_ms) + ".\n";
-  administration::JsonWriter json;
-  json.BeginObject().Key("file").Text(source->title).Key("restored").Bool(!only_checks);
+  base::Json json = {{"file", source->title}, {"restored", !only_checks}};
   const std::pair<std::string, uint64_t> counts[] = {
       {"keys", report->keys},
       {"expired", report->expired},
@@ -368,15 +368,13 @@ Status Restore(administration::Context& context) {
   for (const auto& [name, count] : counts) {
     if (only_checks && name == "expired") continue;
     text += "  " + name + ": " + Count(count) + "\n";
-    json.Key(name).Number(static_cast<int64_t>(count));
+    json[name] = count;
   }
-  json.Key("duration_ms").Number(static_cast<int64_t>(duration_ms)).Key("notes").BeginArray();
-  for (const std::string& note : report->notes) {
-    text += administration::Printable(note) + "\n";
-    json.Text(note);
-  }
+  json["duration_ms"] = duration_ms;
+  json["notes"] = report->notes;
+  for (const std::string& note : report->notes) text += administration::Printable(note) + "\n";
   context.terminal.Print(text);
-  context.terminal.PrintJson(json.EndArray().EndObject());
+  context.terminal.PrintJson(json);
   return {};
 }
 

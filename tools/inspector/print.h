@@ -4,6 +4,7 @@
 #include <optional>
 #include <ostream>
 #include <string>
+#include <string_view>
 
 #include "tools/inspector/inspection.h"
 
@@ -12,7 +13,7 @@ namespace inspector {
 // `only` hides the other partitions. Information about whole files is always printed.
 void PrintText(std::ostream& out, const Inspection& inspection,
                std::optional<storage::PartitionId> only);
-// The members of one JSON object, without its braces.
+// The members of one JSON object, without its braces: records may have been streamed before them.
 void PrintJson(std::ostream& out, const Inspection& inspection,
                std::optional<storage::PartitionId> only);
 
@@ -24,6 +25,6 @@ std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
 
 // Uses the format of the server's log messages.
 std::string ReplicaText(raft::NodeId id);
-std::string JsonString(const std::string& text);
+std::string_view KindText(storage::RecordKind kind);
 
 }  // namespace inspector

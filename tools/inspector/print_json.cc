@@ -1,182 +1,106 @@
-#include <cstdio>
-#include <string_view>
-
+#include "base/json.h"
 #include "tools/inspector/print.h"
 
 namespace inspector {
 namespace {
 
+using base::Json;
 using storage::PartitionId;
 
-// Writes JSON objects and arrays, and inserts the commas.
-class Writer {
- public:
-  explicit Writer(std::ostream& out) : out_(out) {}
-
-  void Name(std::string_view name) {
-    Comma();
-    out_ << "\"" << name << "\":";
-    first_ = true;  // No comma between a name and its value.
-  }
-  void Begin(char bracket) {
-    Comma();
-    out_ << bracket;
-    first_ = true;
-  }
-  void End(char bracket) {
-    out_ << bracket;
-    first_ = false;
-  }
-  void Value(const std::string& text) {
-    Comma();
-    out_ << JsonString(text);
-  }
-  void Value(uint64_t number) {
-    Comma();
-    out_ << number;
-  }
-  void Value(bool value) {
-    Comma();
-    out_ << (value ? "true" : "false");
-  }
-  template <typename T>
-  void Member(std::string_view name, const T& value) {
-    Name(name);
-    Value(value);
-  }
-  void Member(std::string_view name, const raft::Position& position) {
-    Name(name);
-    Begin('{');
-    Member("term", position.term);
-    Member("index", position.index);
-    End('}');
-  }
-  void Member(std::string_view name, const std::vector<raft::NodeId>& ids) {
-    List(name, ids, [this](raft::NodeId id) { Value(ReplicaText(id)); });
-  }
-  // `write` writes one item, or nothing.
-  template <typename Items, typename Write>
-  void List(std::string_view name, const Items& items, const Write& write) {
-    Name(name);
-    Begin('[');
-    for (const auto& item : items) write(item);
-    End(']');
-  }
-
- private:
-  void Comma() {
-    if (!first_) out_ << ",";
-    first_ = false;
-  }
-
-  std::ostream& out_;
-  bool first_ = true;
-};
-
-void WriteMeta(Writer& json, const Inspection& inspection) {
-  json.Member("path", inspection.path);
-  json.Member("sound", inspection.IsSound());
-  json.Name("meta");
-  json.Begin('{');
-  if (!inspection.meta) json.Member("damage", inspection.meta_damage);
-  if (inspection.meta) {
-    const storage::NodeMeta& meta = *inspection.meta;
-    json.Member("node_id", meta.node_id);
-    json.Member("cluster_id", meta.cluster_id);
-    json.Member("logs", uint64_t{meta.logs});
-    json.Member("starts", meta.starts);
-    json.Member("boot_id", meta.boot_id);
-    json.Member("clean_shutdown", meta.clean_shutdown);
-    json.Member("may_have_lost", meta.may_have_lost);
-    json.List("failed_logs", meta.failed_logs, [&](uint32_t log) { json.Value(uint64_t{log}); });
-    json.List("replicas", meta.replicas, [&](const storage::ReplicaRecord& replica) {
-      json.Begin('{');
-      json.Member("partition", uint64_t{replica.partition});
-      json.Member("generation", uint64_t{replica.generation});
-      json.Member("state", std::string(storage::WordOf(replica.state)));
-      json.End('}');
-    });
-  }
-  json.End('}');
+Json JsonOf(const raft::Position& position) {
+  return {{"term", position.term}, {"index", position.index}};
 }
 
-void WriteSegment(Writer& json, const SegmentReport& segment, std::optional<PartitionId> only) {
-  json.Begin('{');
-  json.Member("number", segment.number);
-  json.Member("bytes", segment.bytes);
-  if (!segment.header) json.Member("header_damage", segment.header_damage);
-  json.Member("batches", segment.batches);
-  json.Member("records", segment.records);
-  json.Member("first_batch", segment.first_batch);
-  json.Member("last_batch", segment.last_batch);
-  json.Member("durable_batch", segment.durable_batch);
-  json.Member("end_offset", segment.end_offset);
-  json.Member("trailing_bytes", segment.trailing_bytes);
-  json.List("damage", segment.damage, [&](const SegmentReport::Damage& damage) {
-    json.Begin('{');
-    json.Member("offset", damage.offset);
-    json.Member("what", damage.what);
-    json.End('}');
-  });
-  json.List("partitions", segment.partitions, [&](const auto& item) {
-    const auto& [id, records] = item;
-    if (only && id != *only) return;
-    json.Begin('{');
-    json.Member("partition", uint64_t{id});
-    json.Member("entries", records.entries);
-    json.Member("lowest", records.lowest);
-    json.Member("highest", records.highest);
-    json.Member("payload_bytes", records.payload_bytes);
-    json.Member("hard_states", records.hard_states);
-    json.Member("resets", records.resets);
-    json.Member("releases", records.releases);
-    json.Member("states", records.states);
-    json.End('}');
-  });
-  json.End('}');
+Json JsonOf(const std::vector<raft::NodeId>& ids) {
+  Json list = Json::array();
+  for (const raft::NodeId id : ids) list.push_back(ReplicaText(id));
+  return list;
 }
 
-void WriteLog(Writer& json, const LogReport& log, std::optional<PartitionId> only) {
-  json.Begin('{');
-  json.Member("number", uint64_t{log.number});
-  json.Member("directory", log.directory);
-  if (!log.error.empty()) json.Member("error", log.error);
-  json.Member("tail_mark", log.tail_mark);
-  json.Member("lost_partitions", log.lost_partitions);
-  json.List("damage", log.damage, [&](const storage::Error& damage) { json.Value(damage.what); });
-  json.List("segments", log.segments,
-            [&](const SegmentReport& segment) { WriteSegment(json, segment, only); });
-  json.List("partitions", log.partitions, [&](const auto& item) {
-    const auto& [id, partition] = item;
-    if (only && id != *only) return;
-    json.Begin('{');
-    json.Member("partition", uint64_t{id});
-    json.Member("term", partition.hard_state.term);
-    json.Member("vote", ReplicaText(partition.hard_state.voted_for));
-    json.Member("released", partition.released);
-    json.Member("start", partition.base());
-    json.Member("last", partition.last());
-    json.Member("corrupt", partition.corrupt);
-    json.End('}');
-  });
-  json.End('}');
+Json JsonOf(const storage::NodeMeta& meta) {
+  Json replicas = Json::array();
+  for (const storage::ReplicaRecord& replica : meta.replicas) {
+    replicas.push_back({{"partition", replica.partition},
+                        {"generation", replica.generation},
+                        {"state", storage::WordOf(replica.state)}});
+  }
+  return {{"node_id", meta.node_id},
+          {"cluster_id", meta.cluster_id},
+          {"logs", meta.logs},
+          {"starts", meta.starts},
+          {"boot_id", meta.boot_id},
+          {"clean_shutdown", meta.clean_shutdown},
+          {"may_have_lost", meta.may_have_lost},
+          {"failed_logs", meta.failed_logs},
+          {"replicas", replicas}};
 }
 
-void WriteCheckpoint(Writer& json, PartitionId id, const CheckpointReport& checkpoint) {
-  json.Begin('{');
-  json.Member("partition", uint64_t{id});
+Json JsonOf(const SegmentReport& segment, std::optional<PartitionId> only) {
+  Json json = {{"number", segment.number},
+               {"bytes", segment.bytes},
+               {"batches", segment.batches},
+               {"records", segment.records},
+               {"first_batch", segment.first_batch},
+               {"last_batch", segment.last_batch},
+               {"durable_batch", segment.durable_batch},
+               {"end_offset", segment.end_offset},
+               {"trailing_bytes", segment.trailing_bytes},
+               {"damage", Json::array()},
+               {"partitions", Json::array()}};
+  if (!segment.header) json["header_damage"] = segment.header_damage;
+  for (const SegmentReport::Damage& damage : segment.damage)
+    json["damage"].push_back({{"offset", damage.offset}, {"what", damage.what}});
+  for (const auto& [id, records] : segment.partitions) {
+    if (only && id != *only) continue;
+    json["partitions"].push_back({{"partition", id},
+                                  {"entries", records.entries},
+                                  {"lowest", JsonOf(records.lowest)},
+                                  {"highest", JsonOf(records.highest)},
+                                  {"payload_bytes", records.payload_bytes},
+                                  {"hard_states", records.hard_states},
+                                  {"resets", records.resets},
+                                  {"releases", records.releases},
+                                  {"states", records.states}});
+  }
+  return json;
+}
+
+Json JsonOf(const LogReport& log, std::optional<PartitionId> only) {
+  Json json = {{"number", log.number},       {"directory", log.directory},
+               {"tail_mark", log.tail_mark}, {"lost_partitions", log.lost_partitions},
+               {"damage", Json::array()},    {"segments", Json::array()},
+               {"partitions", Json::array()}};
+  if (!log.error.empty()) json["error"] = log.error;
+  for (const storage::Error& damage : log.damage) json["damage"].push_back(damage.what);
+  for (const SegmentReport& segment : log.segments)
+    json["segments"].push_back(JsonOf(segment, only));
+  for (const auto& [id, partition] : log.partitions) {
+    if (only && id != *only) continue;
+    json["partitions"].push_back({{"partition", id},
+                                  {"term", partition.hard_state.term},
+                                  {"vote", ReplicaText(partition.hard_state.voted_for)},
+                                  {"released", JsonOf(partition.released)},
+                                  {"start", JsonOf(partition.base())},
+                                  {"last", JsonOf(partition.last())},
+                                  {"corrupt", partition.corrupt}});
+  }
+  return json;
+}
+
+Json JsonOf(PartitionId id, const CheckpointReport& checkpoint) {
+  Json json = {{"partition", id}};
   if (checkpoint.info) {
     const raft::SnapshotInfo& snapshot = checkpoint.info->snapshot;
-    json.Member("at", snapshot.last);
-    json.Member("keys", checkpoint.info->keys);
-    json.Member("voters", snapshot.configuration.voters);
-    json.Member("outgoing", snapshot.configuration.outgoing);
-    json.Member("learners", snapshot.configuration.learners);
+    json["at"] = JsonOf(snapshot.last);
+    json["keys"] = checkpoint.info->keys;
+    json["voters"] = JsonOf(snapshot.configuration.voters);
+    json["outgoing"] = JsonOf(snapshot.configuration.outgoing);
+    json["learners"] = JsonOf(snapshot.configuration.learners);
   }
-  json.Member("verified", checkpoint.verified);
-  if (checkpoint.verified) json.Member("bytes", checkpoint.bytes);
-  if (!checkpoint.damage.empty()) json.Member("damage", checkpoint.damage);
-  json.End('}');
+  json["verified"] = checkpoint.verified;
+  if (checkpoint.verified) json["bytes"] = checkpoint.bytes;
+  if (!checkpoint.damage.empty()) json["damage"] = checkpoint.damage;
+  return json;
 }
 
 std::string NameOf(ReplayReport::Verdict verdict) {
@@ -200,51 +124,45 @@ std::string NameOf(ReplayReport::Verdict verdict) {
 
 }  // namespace
 
-std::string JsonString(const std::string& text) {
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') {
-      out += '\\';
-      out += c;
-    } else if (byte < 0x20) {
-      char escaped[8];
-      std::snprintf(escaped, sizeof(escaped), "\\u%04x", byte);
-      out += escaped;
-    } else {
-      out += c;
-    }
-  }
-  return out + "\"";
-}
-
 void PrintJson(std::ostream& out, const Inspection& inspection, std::optional<PartitionId> only) {
-  Writer json(out);
-  WriteMeta(json, inspection);
-  json.Name("wal");
-  json.Begin('[');
-  for (const LogReport& log : inspection.logs) WriteLog(json, log, only);
-  json.End(']');
-  if (!inspection.checkpoints_damage.empty()) {
-    json.Member("checkpoints_damage", inspection.checkpoints_damage);
+  Json json = {{"path", inspection.path},
+               {"sound", inspection.IsSound()},
+               {"meta", inspection.meta ? JsonOf(*inspection.meta)
+                                        : Json{{"damage", inspection.meta_damage}}},
+               {"wal", Json::array()},
+               {"checkpoints", Json::array()},
+               {"start", Json::array()}};
+  for (const LogReport& log : inspection.logs) json["wal"].push_back(JsonOf(log, only));
+  if (!inspection.checkpoints_damage.empty())
+    json["checkpoints_damage"] = inspection.checkpoints_damage;
+  for (const auto& [id, checkpoint] : inspection.checkpoints) {
+    if (!only || id == *only) json["checkpoints"].push_back(JsonOf(id, checkpoint));
   }
-  json.List("checkpoints", inspection.checkpoints, [&](const auto& item) {
-    const auto& [id, checkpoint] = item;
-    if (!only || id == *only) WriteCheckpoint(json, id, checkpoint);
-  });
-  json.Name("start");
-  json.Begin('[');
   for (const auto& [id, replay] : inspection.Replays()) {
     if (only && id != *only) continue;
-    json.Begin('{');
-    json.Member("partition", uint64_t{id});
-    json.Member("verdict", NameOf(replay.verdict));
-    json.Member("from", replay.from);
-    json.Member("to", replay.to);
-    json.Member("bytes", replay.bytes);
-    json.End('}');
+    json["start"].push_back({{"partition", id},
+                             {"verdict", NameOf(replay.verdict)},
+                             {"from", replay.from},
+                             {"to", replay.to},
+                             {"bytes", replay.bytes}});
   }
-  json.End(']');
+  const std::string text = base::ToText(json);
+  out << text.substr(1, text.size() - 2);
+}
+
+std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
+                       const storage::WriteBatchHeader& batch, const storage::Record& record) {
+  const storage::RecordHeader& header = record.header;
+  return base::ToText({{"log", log},
+                       {"segment", segment},
+                       {"offset", offset},
+                       {"batch", batch.number},
+                       {"partition", header.partition},
+                       {"ordinal", header.ordinal},
+                       {"kind", KindText(header.kind)},
+                       {"term", header.term},
+                       {"index", header.index},
+                       {"bytes", record.payload.size()}});
 }
 
 }  // namespace inspector

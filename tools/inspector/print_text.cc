@@ -14,24 +14,6 @@ std::string Text(const raft::Position& position) {
   return std::to_string(position.term) + "/" + std::to_string(position.index);
 }
 
-std::string_view NameOf(RecordKind kind) {
-  switch (kind) {
-    case RecordKind::kBatch:
-      return "batch";
-    case RecordKind::kEntry:
-      return "entry";
-    case RecordKind::kHardState:
-      return "hard state";
-    case RecordKind::kReset:
-      return "reset";
-    case RecordKind::kRelease:
-      return "release";
-    case RecordKind::kState:
-      return "state";
-  }
-  return "unknown";
-}
-
 std::string NameOf(PartitionId partition) {
   return partition == storage::kWholeLog ? "the log" : "partition " + std::to_string(partition);
 }
@@ -170,6 +152,24 @@ void PrintReplay(std::ostream& out, PartitionId id, const ReplayReport& replay) 
 
 }  // namespace
 
+std::string_view KindText(RecordKind kind) {
+  switch (kind) {
+    case RecordKind::kBatch:
+      return "batch";
+    case RecordKind::kEntry:
+      return "entry";
+    case RecordKind::kHardState:
+      return "hard state";
+    case RecordKind::kReset:
+      return "reset";
+    case RecordKind::kRelease:
+      return "release";
+    case RecordKind::kState:
+      return "state";
+  }
+  return "unknown";
+}
+
 std::string ReplicaText(raft::NodeId id) {
   char digits[17];
   std::snprintf(digits, sizeof digits, "%" PRIx64, id);
@@ -198,20 +198,8 @@ std::string RecordText(uint32_t log, uint64_t segment, uint64_t offset,
   return "log " + std::to_string(log) + " segment " + std::to_string(segment) + " at " +
          std::to_string(offset) + " batch " + std::to_string(batch.number) + ": " +
          NameOf(header.partition) + " #" + std::to_string(header.ordinal) + " " +
-         std::string(NameOf(header.kind)) + " " + std::to_string(header.term) + "/" +
+         std::string(KindText(header.kind)) + " " + std::to_string(header.term) + "/" +
          std::to_string(header.index) + ", " + std::to_string(record.payload.size()) + " bytes";
-}
-
-std::string RecordJson(uint32_t log, uint64_t segment, uint64_t offset,
-                       const storage::WriteBatchHeader& batch, const storage::Record& record) {
-  const storage::RecordHeader& header = record.header;
-  return "{\"log\":" + std::to_string(log) + ",\"segment\":" + std::to_string(segment) +
-         ",\"offset\":" + std::to_string(offset) + ",\"batch\":" + std::to_string(batch.number) +
-         ",\"partition\":" + std::to_string(header.partition) +
-         ",\"ordinal\":" + std::to_string(header.ordinal) + ",\"kind\":\"" +
-         std::string(NameOf(header.kind)) + "\",\"term\":" + std::to_string(header.term) +
-         ",\"index\":" + std::to_string(header.index) +
-         ",\"bytes\":" + std::to_string(record.payload.size()) + "}";
 }
 
 }  // namespace inspector

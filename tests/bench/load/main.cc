@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/json.h"
 #include "tests/bench/load/generator.h"
 #include "tools/command_line.h"
 
@@ -72,20 +73,19 @@ int main(int argc, char** argv) {
   const load::Report report = load::Generate(options);
   for (const load::Sample& sample : report.samples)
     std::printf("%.6f %.6f %u\n", sample.due_s, sample.latency_s, sample.errors);
-  std::string error = report.first_error;
-  for (char& c : error) {
-    if (c == '"' || c == '\\') c = '\'';
-  }
-  std::printf(
-      "{\"operations\": %llu, \"seconds\": %.6f, \"rps\": %.1f, \"p50\": %.3f, \"p99\": %.3f, "
-      "\"p999\": %.3f, \"max\": %.3f, \"errors\": %llu, \"misses\": %llu, "
-      "\"wrong_values\": %llu, \"first_error\": \"%s\"}\n",
-      static_cast<unsigned long long>(report.operations), report.seconds,
-      report.seconds > 0 ? static_cast<double>(report.operations) / report.seconds : 0.0,
-      Percentile(report.latencies_us, 50), Percentile(report.latencies_us, 99),
-      Percentile(report.latencies_us, 99.9), Percentile(report.latencies_us, 100),
-      static_cast<unsigned long long>(report.errors),
-      static_cast<unsigned long long>(report.misses),
-      static_cast<unsigned long long>(report.wrong_values), error.c_str());
+  const double rps =
+      report.seconds > 0 ? static_cast<double>(report.operations) / report.seconds : 0;
+  const base::Json summary = {{"operations", report.operations},
+                              {"seconds", report.seconds},
+                              {"rps", rps},
+                              {"p50", Percentile(report.latencies_us, 50)},
+                              {"p99", Percentile(report.latencies_us, 99)},
+                              {"p999", Percentile(report.latencies_us, 99.9)},
+                              {"max", Percentile(report.latencies_us, 100)},
+                              {"errors", report.errors},
+                              {"misses", report.misses},
+                              {"wrong_values", report.wrong_values},
+                              {"first_error", report.first_error}};
+  std::puts(base::ToText(summary).c_str());
   return 0;
 }

@@ -11,7 +11,6 @@
 //                             tests/simulation/linearizability/history_text.h
 //   forget                    forgets all rounds
 #include <algorithm>
-#include <cinttypes>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -23,6 +22,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/json.h"
 #include "tests/harness/crash/round.h"
 #include "tests/simulation/linearizability/checker.h"
 #include "tests/simulation/linearizability/history_text.h"
@@ -30,114 +30,79 @@
 
 namespace {
 
+using base::Json;
 using crash::Round;
 using std::chrono::milliseconds;
-
-// Keys, errors and reports are plain text; only quotes and line feeds need care.
-std::string Quoted(const std::string& text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    if (c == '\n') {
-      quoted += "\\n";
-    } else {
-      quoted += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-    }
-  }
-  return quoted + "\"";
-}
 
 double Seconds(std::chrono::steady_clock::duration duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
-void PrintGap(const crash::Gap& gap) {
-  std::printf("{\"since\": %.6f, \"seconds\": %.6f}", Seconds(gap.since.time_since_epoch()),
-              Seconds(gap.length));
+Json JsonOf(const crash::Gap& gap) {
+  return {{"since", Seconds(gap.since.time_since_epoch())}, {"seconds", Seconds(gap.length)}};
 }
 
-void PrintLatencies(std::vector<uint32_t> us) {
+Json Latencies(std::vector<uint32_t> us) {
   std::sort(us.begin(), us.end());
   const auto at = [&](size_t per_mille) {
     return us.empty() ? 0U : us[std::min(us.size() - 1, us.size() * per_mille / 1000)];
   };
-  std::printf("\"latency_us\": {\"p50\": %u, \"p99\": %u, \"p999\": %u, \"max\": %u}, ", at(500),
-              at(990), at(999), at(1000));
+  return {{"p50", at(500)}, {"p99", at(990)}, {"p999", at(999)}, {"max", at(1000)}};
 }
 
 // [[since, seconds, node, error], ...] for each command that was not acknowledged.
-void PrintFailures(const crash::Tally& tally) {
-  std::fputs("\"failures\": [", stdout);
-  for (size_t i = 0; i < tally.failures.size(); ++i) {
-    const char* separator = i == 0 ? "[" : ", [";
-    for (const crash::Attempt& attempt : tally.failures[i]) {
-      std::printf("%s[%.6f, %.6f, %s, %s]", separator, Seconds(attempt.invoked.time_since_epoch()),
-                  Seconds(attempt.returned - attempt.invoked), Quoted(attempt.node).c_str(),
-                  Quoted(attempt.error).c_str());
-      separator = ", ";
+Json Failures(const crash::Tally& tally) {
+  Json failures = Json::array();
+  for (const auto& attempts : tally.failures) {
+    Json& list = failures.emplace_back(Json::array());
+    for (const crash::Attempt& attempt : attempts) {
+      list.push_back({Seconds(attempt.invoked.time_since_epoch()),
+                      Seconds(attempt.returned - attempt.invoked), attempt.node, attempt.error});
     }
-    std::fputs("]", stdout);
   }
-  std::fputs("], ", stdout);
-}
-
-void PrintTransactions(const crash::TransactionLoad::Counts& counts) {
-  std::printf("\"transactions\": {\"done\": %" PRIu64 ", \"across\": %" PRIu64
-              ", \"not_executed\": %" PRIu64 ", \"unknown\": %" PRIu64 ", \"on_chains\": %" PRIu64
-              "}, ",
-              counts.done, counts.across, counts.not_executed, counts.unknown, counts.on_chains);
+  return failures;
 }
 
 void PrintLoad(const Round& round) {
-  const crash::Tally& tally = round.tally();
-  std::printf(
-      "{\"acknowledged\": %llu, \"unknown\": %llu, \"refused\": %llu, \"stale_reads\": %llu, "
-      "\"refusal\": %s, ",
-      static_cast<unsigned long long>(tally.acknowledged),
-      static_cast<unsigned long long>(tally.unknown),
-      static_cast<unsigned long long>(tally.refused),
-      static_cast<unsigned long long>(tally.stale_reads), Quoted(tally.refusal).c_str());
-  PrintLatencies(tally.latencies_us);
-  PrintFailures(tally);
-  PrintTransactions(round.transactions().counts());
-  std::fputs("\"gaps\": [", stdout);
   const crash::Service& service = round.service();
+  Json gaps = Json::array();
+  Json pauses = Json::array();
   for (size_t p = 0; p < service.partitions(); ++p) {
-    std::fputs(p == 0 ? "" : ", ", stdout);
-    PrintGap(service.Longest(p));
+    gaps.push_back(JsonOf(service.Longest(p)));
+    Json& list = pauses.emplace_back(Json::array());
+    for (const crash::Gap& pause : service.Pauses(p)) list.push_back(JsonOf(pause));
   }
-  std::printf("], \"pauses\": [");
-  for (size_t p = 0; p < service.partitions(); ++p) {
-    std::fputs(p == 0 ? "[" : ", [", stdout);
-    const std::vector<crash::Gap> pauses = service.Pauses(p);
-    for (size_t i = 0; i < pauses.size(); ++i) {
-      std::fputs(i == 0 ? "" : ", ", stdout);
-      PrintGap(pauses[i]);
-    }
-    std::fputs("]", stdout);
-  }
-  std::printf("]}\n");
+  const crash::Tally& tally = round.tally();
+  const crash::TransactionLoad::Counts& counts = round.transactions().counts();
+  const Json transactions = {{"done", counts.done},
+                             {"across", counts.across},
+                             {"not_executed", counts.not_executed},
+                             {"unknown", counts.unknown},
+                             {"on_chains", counts.on_chains}};
+  const Json load = {{"acknowledged", tally.acknowledged},
+                     {"unknown", tally.unknown},
+                     {"refused", tally.refused},
+                     {"stale_reads", tally.stale_reads},
+                     {"refusal", tally.refusal},
+                     {"latency_us", Latencies(tally.latencies_us)},
+                     {"failures", Failures(tally)},
+                     {"transactions", transactions},
+                     {"gaps", gaps},
+                     {"pauses", pauses}};
+  std::puts(base::ToText(load).c_str());
 }
 
 void PrintVerdict(const crash::Verdict& verdict, uint64_t unreadable) {
-  std::printf(
-      "{\"lost\": %llu, \"applied_twice\": %llu, \"refused_yet_applied\": %llu, \"torn\": %llu, "
-      "\"not_linearizable\": %llu, \"undecided\": %llu, \"anomalies\": %llu, "
-      "\"unreadable\": %llu, \"samples\": [",
-      static_cast<unsigned long long>(verdict.lost),
-      static_cast<unsigned long long>(verdict.applied_twice),
-      static_cast<unsigned long long>(verdict.refused_yet_applied),
-      static_cast<unsigned long long>(verdict.torn),
-      static_cast<unsigned long long>(verdict.not_linearizable),
-      static_cast<unsigned long long>(verdict.undecided),
-      static_cast<unsigned long long>(verdict.anomalies),
-      static_cast<unsigned long long>(unreadable));
-  const char* separator = "";
-  for (const std::string& sample : verdict.samples) {
-    std::printf("%s%s", separator, Quoted(sample).c_str());
-    separator = ", ";
-  }
-  std::printf("]}\n");
+  const Json json = {{"lost", verdict.lost},
+                     {"applied_twice", verdict.applied_twice},
+                     {"refused_yet_applied", verdict.refused_yet_applied},
+                     {"torn", verdict.torn},
+                     {"not_linearizable", verdict.not_linearizable},
+                     {"undecided", verdict.undecided},
+                     {"anomalies", verdict.anomalies},
+                     {"unreadable", unreadable},
+                     {"samples", verdict.samples}};
+  std::puts(base::ToText(json).c_str());
 }
 
 crash::LoadOptions ParseArguments(int argc, char** argv) {

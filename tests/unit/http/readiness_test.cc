@@ -2,8 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include "server/http/protocol/json_writer.h"
-
 namespace {
 
 using namespace server::http;  // NOLINT: what is tested.
@@ -190,13 +188,6 @@ TEST_CASE("ready: peers delay only the first readiness, and not for ever") {
   Readiness unlinked;
   CHECK_FALSE(unlinked.Judge(facts, 1).ready);
   CHECK(unlinked.Judge(facts, 1 + Readiness::kPatienceMs).ready);
-}
-
-TEST_CASE("http: JSON has its commas and escapes") {
-  JsonWriter json;
-  json.BeginObject().Key("a").Number(-1).Key("b\"\\\n\xff").BeginArray().Text("x").Bool(true);
-  json.BeginObject().EndObject().EndArray().Key("c").Text("").EndObject();
-  CHECK(json.text() == R"({"a":-1,"b\"\\\u000a\u00ff":["x",true,{}],"c":""})");
 }
 
 }  // namespace

@@ -280,20 +280,17 @@ TEST_CASE_FIXTURE(Fixture, "inspect: every record is shown, and JSON is well-for
     if (record.header.kind != storage::RecordKind::kEntry) return;
     if (++entries == 1) line = inspector::RecordJson(log, segment, offset, batch, record);
   };
-  const auto inspection = inspector::Inspect(*disk, options);
+  auto inspection = inspector::Inspect(*disk, options);
   CHECK(entries == 120);
   CHECK(line ==
         "{\"log\":0,\"segment\":1,\"offset\":4152,\"batch\":1,\"partition\":0,\"ordinal\":1,"
         "\"kind\":\"entry\",\"term\":3,\"index\":1,\"bytes\":1000}");
 
+  inspection.path = "a\"b\\c\n\xc3\xa4\xff";
   std::ostringstream out;
   inspector::PrintJson(out, inspection, std::nullopt);
   const std::string json = out.str();
   CHECK(json.find("\"sound\":true") != std::string::npos);
-  CHECK(json.find(",,") == std::string::npos);
-  CHECK(json.find(",}") == std::string::npos);
-  CHECK(json.find(",]") == std::string::npos);
-  CHECK(json.find("[,") == std::string::npos);
-  CHECK(json.find("{,") == std::string::npos);
-  CHECK(inspector::JsonString("a\"b\\c\n") == "\"a\\\"b\\\\c\\u000a\"");
+  CHECK(json.starts_with(R"("path":"a\"b\\c\n\u00e4\ufffd",)"));
+  CHECK(json.ends_with("}]"));
 }

@@ -8,6 +8,7 @@
 #include <ctime>
 
 #include "base/ascii.h"
+#include "base/json.h"
 #include "tools/administration/frame/text.h"
 
 namespace administration {
@@ -47,17 +48,15 @@ void Terminal::Print(std::string_view text) {
   if (!json()) Write(text);
 }
 
-void Terminal::PrintJson(const JsonWriter& json) {
-  if (options_.json) Write(json.text() + "\n");
+void Terminal::PrintJson(const base::Json& json) {
+  if (options_.json) Write(base::ToText(json) + "\n");
 }
 
 void Terminal::PrintFailure(const Failure& failure) {
   if (!json()) return Note("loomcache-admin: " + failure.message);
   constexpr std::string_view kKinds[] = {"failed", "usage", "unreachable", "timeout"};
-  JsonWriter error;
-  error.BeginObject().Key("error").BeginObject();
-  error.Key("kind").Text(kKinds[static_cast<size_t>(failure.kind) - 1]);
-  PrintJson(error.Key("message").Text(failure.message).EndObject().EndObject());
+  const std::string_view kind = kKinds[static_cast<size_t>(failure.kind) - 1];
+  PrintJson({{"error", {{"kind", kind}, {"message", failure.message}}}});
 }
 
 void Terminal::Note(std::string_view line) {

@@ -3,16 +3,14 @@
 
 #include <cstdint>
 #include <cstdio>
+#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "server/http/protocol/json_writer.h"
 #include "tools/administration/frame/failure.h"
 
 namespace administration {
-
-using server::http::JsonWriter;
 
 uint64_t MonotonicMs();
 
@@ -33,7 +31,7 @@ class Terminal {
 
   // Writes `text` as it is, unless --json is given. Pass text from a server through Printable.
   void Print(std::string_view text);
-  void PrintJson(const JsonWriter& json);  // Does nothing without --json.
+  void PrintJson(const nlohmann::ordered_json& json);  // Does nothing without --json.
   void PrintFailure(const Failure& failure);
   void Note(std::string_view line);
 
