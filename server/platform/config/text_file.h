@@ -1,5 +1,5 @@
-// Reads text files in common encodings: UTF-8 with or without a byte-order mark, or UTF-16, with
-// LF, CRLF or CR line breaks. Misreading a file could silently drop a password.
+// Reads text files in UTF-8, or in UTF-16 with a byte-order mark, with LF, CRLF or CR line breaks.
+// Misreading a file could silently drop a password.
 #pragma once
 
 #include <string>

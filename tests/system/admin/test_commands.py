@@ -142,6 +142,9 @@ class OneServer(AdminCase):
         self.admin("status", code=3, says="password is wrong")
         pathlib.Path(self.folder, "password").write_text("se,same\n")
         self.variables["LOOMADMIN_PASSWORD_FILE"] = f"{self.folder}/password"
+        for encoding in ("utf-8-sig", "utf-16"):
+            pathlib.Path(self.folder, encoding).write_text("se,same\r\n", encoding=encoding)
+            self.admin("status", "--password-file", f"{self.folder}/{encoding}", says="Single server")
         self.admin("status", "--tls", "--timeout", "1", code=3, says="tls-port")
         self.variables["LOOMADMIN_ADDRESS"] = f"127.0.0.1:{self.base + 1}"
         self.admin("status", code=3, says="add --tls")

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/ascii.h"
+#include "server/platform/config/text_file.h"
 
 namespace administration {
 namespace {
@@ -32,10 +33,12 @@ Result<std::string> ReadPasswordFile(const std::string& path) {
   };
   std::FILE* const file = std::fopen(path.c_str(), "re");
   if (file == nullptr) return fail(std::strerror(errno));
-  std::string text(kPasswordSizeMax + 1, '\0');
-  text.resize(std::fread(text.data(), 1, text.size(), file));
+  std::string bytes(4 * kPasswordSizeMax, '\0');  // Enough in any encoding.
+  bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file));
   std::fclose(file);
-  text.resize(std::min(text.find_first_of("\r\n"), text.size()));
+  const auto lines = server::DecodeText(bytes);
+  if (!lines) return fail("the file " + lines.error());
+  std::string text = lines->substr(0, lines->find_first_of("\r\n"));
   if (text.empty() || text.size() > kPasswordSizeMax)
     return fail("its first line is empty or too long");
   return text;
