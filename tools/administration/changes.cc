@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "tools/administration/frame/text.h"
@@ -130,10 +131,10 @@ Status Empty(const Change& change, const Nodes& nodes, bool forget) {
       if (is_marked && !forget) ask_at_ms[id] = UINT64_MAX;
       if (!is_marked && ask_at_ms[id] == UINT64_MAX)
         return Fail("The drain of " + node["name"].text() + " was cancelled.");
-      if (is_marked || MonotonicMs() < ask_at_ms[id]) continue;
+      if (is_marked || base::ReadAwakeMs() < ask_at_ms[id]) continue;
       const uint64_t patience_ms =
           forget || ask_at_ms[id] != 0 ? change.context.connector.timeout_ms() : kRefusalPatienceMs;
-      ask_at_ms[id] = MonotonicMs() + kAskAgainAfterMs;
+      ask_at_ms[id] = base::ReadAwakeMs() + kAskAgainAfterMs;
       const Result<client::Reply> reply =
           change.session.Call({"CLUSTER", forget ? "FORGET" : "DRAIN", id}, patience_ms);
       if (reply || reply.error().kind != Failure::Kind::kFailed) continue;

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "tools/administration/frame/table.h"
 #include "tools/administration/frame/text.h"
@@ -111,11 +112,11 @@ Status ShowStatus(Context& context) {
 Status Check(Context& context) {
   const Result<int64_t> wait_s = context.arguments.Number("wait", 0, 86400, 0);
   if (!wait_s) return tl::unexpected(wait_s.error());
-  const uint64_t deadline_ms = MonotonicMs() + static_cast<uint64_t>(*wait_s) * 1000;
+  const uint64_t deadline_ms = base::ReadAwakeMs() + static_cast<uint64_t>(*wait_s) * 1000;
   Session session(context);
   ProgressBar bar(context.terminal);
   Result<Field> status = session.Refresh();
-  for (; MonotonicMs() < deadline_ms; status = session.Refresh()) {
+  for (; base::ReadAwakeMs() < deadline_ms; status = session.Refresh()) {
     if (status ? (*status)["verdict"].text() == "ok"
                : status.error().kind != Failure::Kind::kUnreachable)
       break;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "base/clock.h"
 #include "tools/administration/frame/text.h"
 
 namespace administration {
@@ -108,7 +109,7 @@ Status Session::Avoid(const std::vector<std::string>& ids) {
 Status Session::Await(const std::string& what, int64_t limit_s,
                       base::FunctionRef<Result<Progress>(Field status)> step) {
   ProgressBar bar(context_.terminal);
-  const uint64_t started_ms = MonotonicMs();
+  const uint64_t started_ms = base::ReadAwakeMs();
   uint64_t reached_ms = started_ms;
   uint64_t total = 0;
   Progress progress;
@@ -118,9 +119,9 @@ Status Session::Await(const std::string& what, int64_t limit_s,
     if (next) {
       if (next->left == 0) return {};
       progress = *next;
-      reached_ms = MonotonicMs();
+      reached_ms = base::ReadAwakeMs();
     } else if (next.error().kind != Failure::Kind::kUnreachable ||
-               MonotonicMs() - reached_ms > kUnreachableMsMax) {
+               base::ReadAwakeMs() - reached_ms > kUnreachableMsMax) {
       return tl::unexpected(next.error());
     } else {
       progress.detail = next.error().message;
@@ -129,7 +130,7 @@ Status Session::Await(const std::string& what, int64_t limit_s,
     is_lost = !next;
     total = std::max(total, progress.left);
     bar.Show(what, total - progress.left, total, progress.detail);
-    if (limit_s != 0 && MonotonicMs() - started_ms >= static_cast<uint64_t>(limit_s) * 1000) {
+    if (limit_s != 0 && base::ReadAwakeMs() - started_ms >= static_cast<uint64_t>(limit_s) * 1000) {
       return Fail(what + " has not finished after " + std::to_string(limit_s) +
                       " s, and continues in the cluster: " + progress.detail,
                   Failure::Kind::kTimeout);

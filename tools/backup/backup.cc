@@ -1,6 +1,7 @@
 // The command backup: fetches the cluster's RDB file as a replica would, and stores it.
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "server/transfer/redis/indexes/index_writer.h"
@@ -176,7 +177,7 @@ Result<std::vector<std::string>> DeleteOldBackups(const Location& location, size
 }  // namespace
 
 Status Backup(administration::Context& context) {
-  const uint64_t started_ms = administration::MonotonicMs();
+  const uint64_t started_ms = base::ReadAwakeMs();
   Result<Location> location = LocationOf(context.arguments, "into");
   if (!location) return tl::unexpected(location.error());
   const Result<int64_t> keep = context.arguments.Number("keep", 1, 1'000'000, 0);
@@ -223,7 +224,7 @@ Status Backup(administration::Context& context) {
   if (*keep > 0) deleted = DeleteOldBackups(*location, static_cast<size_t>(*keep));
   if (!deleted) return Fail(path + " is good, but old backups remain: " + deleted.error().message);
 
-  const uint64_t duration_ms = administration::MonotonicMs() - started_ms;
+  const uint64_t duration_ms = base::ReadAwakeMs() - started_ms;
   context.terminal.Print("Wrote " + administration::Bytes(*size) + " to " +
                          administration::Printable(path) + " in " +
                          administration::Duration(duration_ms) + ".\n");

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "tools/administration/frame/text.h"
 #include "tools/backup/key_transfer.h"
@@ -339,7 +340,7 @@ RestoreReport DescribeSource(const SourceFile& source) {
 }  // namespace
 
 Status Restore(administration::Context& context) {
-  const uint64_t started_ms = administration::MonotonicMs();
+  const uint64_t started_ms = base::ReadAwakeMs();
   const bool takes_some = context.arguments.Has("match");
   if (takes_some && (context.arguments.Has("overwrite") || context.arguments.Has("check")))
     return Fail("--match excludes --overwrite and --check", administration::Failure::Kind::kUsage);
@@ -353,7 +354,7 @@ Status Restore(administration::Context& context) {
   if (!report) return tl::unexpected(report.error());
   report->notes.insert(report->notes.end(), source->warnings.begin(), source->warnings.end());
 
-  const uint64_t duration_ms = administration::MonotonicMs() - started_ms;
+  const uint64_t duration_ms = base::ReadAwakeMs() - started_ms;
   std::string text = (only_checks ? "Checked " : "Restored and verified ") +
                      administration::Printable(source->title) + " in " +
                      administration::Duration(duration_ms) + ".\n";

@@ -1,13 +1,11 @@
 // loomcache-inspect: shows what a data directory holds.
-#include <unistd.h>
-
-#include <cstdio>
 #include <filesystem>
 #include <iostream>
 #include <optional>
 #include <string>
 
 #include "base/parse_number.h"
+#include "tools/administration/frame/terminal.h"
 #include "tools/command_line.h"
 #include "tools/inspector/inspection.h"
 #include "tools/inspector/print.h"
@@ -47,27 +45,6 @@ Arguments Parse(int argc, char** argv) {
   return out;
 }
 
-// One terminal line that is redrawn in place.
-class ProgressBar {
- public:
-  ~ProgressBar() {
-    if (!shown_.empty()) std::fprintf(stderr, "\r\033[K");
-  }
-  void Show(const std::string& what, uint64_t done, uint64_t total) {
-    constexpr size_t kWidth = 30;
-    const size_t filled = total == 0 ? kWidth : std::min<uint64_t>(done * kWidth / total, kWidth);
-    const uint64_t percent = total == 0 ? 100 : std::min<uint64_t>(done * 100 / total, 100);
-    std::string line = "[" + std::string(filled, '#') + std::string(kWidth - filled, ' ') + "] " +
-                       std::to_string(percent) + "% " + what;
-    if (line == shown_) return;
-    shown_ = std::move(line);
-    std::fprintf(stderr, "\r\033[K%s", shown_.c_str());
-  }
-
- private:
-  std::string shown_;
-};
-
 int Run(const Arguments& arguments) {
   std::error_code error;
   if (!std::filesystem::is_directory(arguments.path, error)) {
@@ -102,13 +79,11 @@ int Run(const Arguments& arguments) {
   }
   const auto disk = inspector::MakeReadOnlyDisk();
   if (arguments.json) std::cout << "{" << (arguments.records ? "\"records\":[" : "");
-  std::optional<ProgressBar> bar;
-  if (isatty(STDERR_FILENO) != 0) {
-    bar.emplace();
-    options.progress = [&](const std::string& what, uint64_t done, uint64_t total) {
-      bar->Show(what, done, total);
-    };
-  }
+  administration::Terminal terminal({});
+  std::optional<administration::ProgressBar> bar(terminal);
+  options.progress = [&](const std::string& what, uint64_t done, uint64_t total) {
+    bar->Show(what, done, total);
+  };
   const inspector::Inspection inspection = inspector::Inspect(*disk, options);
   bar.reset();
   if (arguments.json) {

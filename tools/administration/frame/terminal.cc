@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ctime>
 
 #include "base/ascii.h"
+#include "base/clock.h"
 #include "base/json.h"
 #include "tools/administration/frame/text.h"
 
@@ -25,12 +25,6 @@ bool UnderstandsEscapes(int descriptor) {
 bool CanAsk() { return isatty(STDIN_FILENO) != 0 && isatty(STDERR_FILENO) != 0; }
 
 }  // namespace
-
-uint64_t MonotonicMs() {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return static_cast<uint64_t>(now.tv_sec * 1000 + now.tv_nsec / 1'000'000);
-}
 
 bool Terminal::IsScreen() const { return !json() && UnderstandsEscapes(fileno(results_)); }
 
@@ -91,7 +85,7 @@ ProgressBar::ProgressBar(Terminal& terminal)
 void ProgressBar::Show(std::string_view what, uint64_t done, uint64_t total,
                        std::string_view detail) {
   if (!is_visible_) return;
-  const uint64_t now_ms = MonotonicMs();
+  const uint64_t now_ms = base::ReadAwakeMs();
   if (now_ms < next_ms_) return;
   next_ms_ = now_ms + kRedrawEveryMs;
   std::string line = std::string(what) + " ";

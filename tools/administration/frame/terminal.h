@@ -8,11 +8,10 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
 #include "tools/administration/frame/failure.h"
 
 namespace administration {
-
-uint64_t MonotonicMs();
 
 class Terminal {
  public:
@@ -65,7 +64,7 @@ class ProgressBar {
  private:
   Terminal& terminal_;
   const bool is_visible_;
-  const uint64_t started_ms_ = MonotonicMs();
+  const uint64_t started_ms_ = base::ReadAwakeMs();
   uint64_t next_ms_ = 0;
 };
 

@@ -1,28 +1,10 @@
 #include "tools/administration/frame/text.h"
 
-#include <algorithm>
 #include <cstdio>
-#include <numeric>
-#include <vector>
+
+#include "base/edit_distance.h"
 
 namespace administration {
-namespace {
-
-size_t EditDistance(std::string_view from, std::string_view to) {
-  std::vector<size_t> row(to.size() + 1);
-  std::iota(row.begin(), row.end(), 0);
-  for (const char letter : from) {
-    size_t diagonal = row[0]++;
-    for (size_t i = 1; i < row.size(); ++i) {
-      const size_t replaced = diagonal + (letter == to[i - 1] ? 0 : 1);
-      diagonal = row[i];
-      row[i] = std::min({replaced, row[i] + 1, row[i - 1] + 1});
-    }
-  }
-  return row.back();
-}
-
-}  // namespace
 
 std::string Printable(std::string_view text) {
   std::string printable;
@@ -75,8 +57,7 @@ std::string Suggestion(std::string_view typed, std::span<const std::string> word
   size_t least = 3;
   std::string suggestion;
   for (const std::string& word : words) {
-    const bool is_jumbled = std::ranges::is_permutation(typed, word);
-    const size_t distance = is_jumbled ? 1 : EditDistance(typed, word);
+    const size_t distance = base::EditDistance(typed, word);
     if (distance >= least || distance >= word.size() - 1) continue;
     least = distance;
     suggestion = " Did you mean " + word + "?";
