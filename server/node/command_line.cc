@@ -1,29 +1,14 @@
 #include "server/node/command_line.h"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 #include <string_view>
 #include <utility>
 
-#include "base/ascii.h"
+#include "server/platform/config/secrets.h"
 
 namespace server {
 namespace {
-
-// The list includes Redis settings that have no effect here.
-// The rules of a `--user` hold passwords.
-constexpr std::array<std::string_view, 7> kSecretOptions = {
-    "--requirepass",         "--masterauth",
-    "--primaryauth",         "--user",
-    "--tls-key-file-pass",   "--tls-client-key-file-pass",
-    "--sentinel-requirepass"};
-
-bool NamesSecret(std::string_view option) {
-  return std::any_of(kSecretOptions.begin(), kSecretOptions.end(), [&](std::string_view secret) {
-    return base::EqualsIgnoreCase(option, secret);
-  });
-}
 
 // The mask must fit in place of the secret, and must not reveal the length of a real one.
 std::string Hidden(size_t size) { return std::string(std::min<size_t>(size, 3), '*'); }
@@ -42,7 +27,7 @@ std::vector<std::string> WithoutSecrets(std::vector<std::string> arguments) {
     // Option and value may come in one argument.
     const size_t end = std::min(argument.find_first_of(" \t"), argument.size());
     const std::string_view option = std::string_view(argument).substr(0, end);
-    is_secret = NamesSecret(option);
+    is_secret = NamesSecret(option.substr(2));
     needs_value = end == argument.size() && option != "--save";
     if (is_secret && end < argument.size()) {
       argument = argument.substr(0, end + 1) + Hidden(argument.size() - end - 1);

@@ -2,6 +2,7 @@
 
 #include <glob.h>
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/text.h"
 #include "resp/split_args.h"
+#include "server/platform/config/secrets.h"
 #include "server/platform/config/text_file.h"
 #include "server/platform/config/version.h"
 
@@ -27,6 +29,14 @@ std::vector<std::string> Expand(const std::string& path) {
   }
   globfree(&found);
   return paths;  // A pattern that matches nothing includes nothing, as in Redis.
+}
+
+// `text` is a line of a file, an option or a variable. It may be too broken to split into words.
+std::string WithoutSecret(const std::string& text) {
+  const std::string head = text.substr(0, text.find_first_of(" \t=\xc2"));  // Or a no-break space.
+  std::string name = head.substr(head.starts_with("LOOMCACHE_") ? head.find('_') : 0);
+  std::ranges::replace(name, '_', '-');
+  return head != text && NamesSecret(base::Trim(name, "-")) ? head + " ***" : text;
 }
 
 class Reader {
@@ -92,7 +102,7 @@ ConfigError BadDirective(const Directive& directive, const std::string& why) {
   const bool has_wide_blank = directive.text.find("\xc2\xa0") != std::string::npos;
   return {
       "*** FATAL CONFIG FILE ERROR (LoomCache " + std::string(kVersion) + ") ***\n" +
-      directive.where + "\n>>> '" + directive.text + "'\n" + why +
+      directive.where + "\n>>> '" + WithoutSecret(directive.text) + "'\n" + why +
       (has_wide_blank ? " (there is a no-break space in this line, which separates nothing)" : "")};
 }
 

@@ -169,6 +169,21 @@ TEST_CASE("config: files include others, and standard input is one") {
   CHECK(Contains(LoadError({.arguments = {directory.path()}}), "can't open config file"));
 }
 
+TEST_CASE("config: a refused secret is not repeated") {
+  const Directory directory;
+  for (const std::string& error :
+       {LoadError({.arguments = {"--cluster-secret", "sesame"}}),
+        LoadError({.arguments = {"--requirepass 'sesame"}}),
+        LoadError({.arguments = {"--requirepass=sesame"}}),
+        LoadError({.arguments = {directory.Write("a.conf", "RequirePass open sesame")}}),
+        LoadError({.arguments = {directory.Write("b.conf", "user alice on \">sesame")}}),
+        LoadError({.environment = {"LOOMCACHE_CLUSTER_SECRET=sesame"}})}) {
+    CAPTURE(error);
+    CHECK(Contains(error, " ***'"));
+    CHECK_FALSE(Contains(error, "sesame"));
+  }
+}
+
 TEST_CASE("config: a fault is refused with its file and line") {
   const Directory directory;
   const auto error = [&](const std::string& line) {
@@ -188,7 +203,7 @@ TEST_CASE("config: a fault is refused with its file and line") {
   CHECK(error("hz abc") == "argument couldn't be parsed into an integer");
   CHECK(error("hz 5x") == "argument couldn't be parsed into an integer");
   CHECK(error("port 77777") == "argument must be between 0 and 65535 inclusive");
-  CHECK(error("requirepass \"77") == "Unbalanced quotes in configuration line");
+  CHECK(error("logfile \"77") == "Unbalanced quotes in configuration line");
   CHECK(error("appendfsync foo") ==
         "argument(s) must be one of the following: everysec, always, no");
   CHECK(error("appendonly maybe") == "argument must be 'yes' or 'no'");

@@ -14,6 +14,7 @@ TEST_CASE("command line: shows no secret, in whatever way it was given") {
         Words{"file", "--REQUIREPASS ***", "--port 1"});
   CHECK(server::WithoutSecrets({"--tls-key-file-pass", "", "--requirepass", "ab"}) ==
         Words{"--tls-key-file-pass", "", "--requirepass", "**"});
+  CHECK(server::WithoutSecrets({"--cluster-secret", "secret"}) == Words{"--cluster-secret", "***"});
   CHECK(server::WithoutSecrets({"--requirepass", "--secret", "--port", "1"}) ==
         Words{"--requirepass", "***", "--port", "1"});
   CHECK(server::WithoutSecrets({"--user", "alice", ">secret", "--save", "--user alice >secret"}) ==
