@@ -8,20 +8,14 @@
 #include <string_view>
 
 #include "base/ascii.h"
+#include "storage/types/number.h"
 
 namespace server::commands {
 
-// Canonical decimal only: no '+', leading zeros, spaces or trailing characters.
-std::optional<int64_t> ParseInteger(std::string_view text);
-
-// Like strtod, with "inf" and hexadecimal. Refuses leading spaces, NaN and trailing characters.
-std::optional<double> ParseDouble(std::string_view text);
-
-// Like ParseDouble, in the precision of INCRBYFLOAT and HINCRBYFLOAT.
-std::optional<long double> ParseLongDouble(std::string_view text);
-
-// The format of INCRBYFLOAT: at most 17 decimals, no exponent, no trailing zeros.
-std::string FormatLongDouble(long double value);
+using storage::FormatLongDouble;
+using storage::ParseDouble;
+using storage::ParseInteger;
+using storage::ParseLongDouble;
 
 // Formats with "%.17g", for logged scores and for DEBUG DIGEST. Replies use resp::DoubleText.
 std::string FormatScore(double value);

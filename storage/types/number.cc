@@ -66,12 +66,11 @@ std::optional<Float> ParseFloat(std::string_view text, const Convert& convert) {
 }  // namespace
 
 std::optional<double> ParseDouble(std::string_view text) {
-  // Most scores are short integers, exact in a double.
-  if (text.size() < 16) {
-    if (const std::optional<int64_t> integer = ParseInteger(text)) {
-      return static_cast<double>(*integer);
-    }
-  }
+  // Nearly every score is plain decimal, for which from_chars is several times as fast.
+  double value = 0;
+  const char* const text_end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), text_end, value);
+  if (error == std::errc() && stop == text_end && std::isfinite(value)) return value;
   return ParseFloat<double>(text, [](const char* p, char** end) { return std::strtod(p, end); });
 }
 
