@@ -1,6 +1,7 @@
 #include "storage/tier/dictionary.h"
 
 // The stable interface copies each dictionary twice, and takes over 10 MB to train one.
+// CMakeLists.txt therefore links zstd statically.
 #define ZDICT_STATIC_LINKING_ONLY
 #define ZSTD_STATIC_LINKING_ONLY
 #include <zdict.h>

@@ -19,7 +19,6 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "server/http/protocol/head_parser.h"
 #include "server/http/protocol/message.h"
 #include "server/http/protocol/target.h"
 

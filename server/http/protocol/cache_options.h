@@ -8,7 +8,6 @@
 #include <tl/expected.hpp>
 #include <vector>
 
-#include "server/http/protocol/head_parser.h"
 #include "server/http/protocol/message.h"
 
 namespace server::http {

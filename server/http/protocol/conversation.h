@@ -10,48 +10,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include "server/http/protocol/head_parser.h"
 #include "server/http/protocol/message.h"
+#include "server/http/protocol/request_parser.h"
 
 namespace server::http {
-
-// Reads a request body according to its framing. The input may be split at any byte.
-class BodyReader {
- public:
-  BodyReader() = default;
-  // Fails if the body exceeds `bytes_max`, and never buffers more.
-  BodyReader(const Framing& framing, uint64_t bytes_max);
-
-  // Consumes the body's bytes from the front of `bytes`.
-  void Take(std::string_view& bytes);
-  bool done() const { return state_ == State::kDone; }
-  bool failed() const { return state_ == State::kFailed; }
-  const HttpError& error() const { return error_; }  // Once failed().
-  size_t size() const { return body_.size(); }
-  uint64_t announced_bytes() const { return body_.size() + left_; }  // More chunks may follow.
-  size_t held_bytes() const { return body_.capacity(); }
-  std::string TakeBody() { return std::move(body_); }
-
- private:
-  // A chunk (RFC 9112 §7.1) is a hex size, an optional extension, CR LF, data, CR LF. The last
-  // chunk has size 0, and is followed by trailers and an empty line. Trailers are dropped.
-  enum class State { kData, kSizeLine, kChunk, kChunkEnd, kTrailer, kDone, kFailed };
-
-  void Fail(int status, std::string what);
-  bool TakeLine(std::string_view& bytes);
-  void OnLine();
-  void OnSizeLine(std::string_view line);
-  void TakeData(std::string_view& bytes, State then);
-
-  State state_ = State::kDone;
-  uint64_t bytes_max_ = 0;
-  uint64_t left_ = 0;  // Bytes remaining in the body or the current chunk.
-  std::string body_;
-  std::string line_;
-  size_t trailer_bytes_ = 0;
-  HttpError error_;
-};
 
 class Conversation {
  public:
@@ -104,11 +68,12 @@ class Conversation {
   // Whether the client must act next: send a request, read the response or close.
   bool waits_for_client() const { return state_ != State::kHandling; }
   bool receives_body() const { return state_ == State::kBody; }
-  uint64_t announced_body_bytes() const { return body_.announced_bytes(); }
+  uint64_t announced_body_bytes() const { return parser_ ? parser_->announced_body_bytes() : 0; }
   uint64_t since_ms() const { return since_ms_; }
   // The capacity of the buffers, which is up to twice their contents.
   size_t held_bytes() const {
-    return buffer_.capacity() + body_.held_bytes() + request_bytes_ + output_.capacity();
+    return buffer_.capacity() + (parser_ ? parser_->held_bytes() : request_bytes_) +
+           output_.capacity();
   }
 
  private:
@@ -116,9 +81,9 @@ class Conversation {
 
   void Enter(State state, uint64_t now_ms);
   void Advance();
-  bool TakeHead();
-  void OnHead(std::string_view bytes);
-  void TakeBody();
+  bool BeginRequest();
+  bool Parse();
+  void OnHead();
   void Dispatch();
   void Refuse(const HttpError& error);
   void Send(const Response& response);
@@ -134,13 +99,11 @@ class Conversation {
   bool closes_ = false;   // The current response is the last one.
   bool last_ = false;     // The next response is the last one.
   std::string buffer_;    // Received, but not yet consumed.
-  size_t scanned_ = 0;    // Bytes of buffer_ already searched for the end of the head.
-  Request request_;       // Being read.
   bool is_head_ = false;  // The current request is a HEAD.
   bool keeps_alive_ = true;
   bool is_http_1_0_ = false;
-  size_t request_bytes_ = 0;  // Memory of the head, and of the body once the handler has it.
-  BodyReader body_;
+  std::optional<RequestParser> parser_;  // Set while a request is being read.
+  size_t request_bytes_ = 0;             // The memory of the request that the handler has.
   std::string output_;
 };
 

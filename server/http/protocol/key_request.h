@@ -28,7 +28,6 @@
 #include <vector>
 
 #include "server/http/protocol/cache_options.h"
-#include "server/http/protocol/head_parser.h"
 #include "server/http/protocol/message.h"
 #include "server/http/protocol/reply_reader.h"
 

@@ -38,6 +38,12 @@ struct Request {
   std::optional<std::string> FindList(std::string_view name) const;
 };
 
+// Why a request is refused.
+struct HttpError {
+  int status = 400;
+  std::string what;
+};
+
 struct Response {
   int status = 200;
   std::vector<Header> headers = {};  // FormatResponse adds the framing headers.

@@ -2,8 +2,12 @@
 
 #include <doctest/doctest.h>
 
+#include <random>
 #include <string>
+#include <utility>
 #include <vector>
+
+#include "tests/harness/seed.h"
 
 namespace {
 
@@ -68,9 +72,9 @@ size_t Count(const std::string& text, const std::string& part) {
 
 const std::string kPut =
     "PUT /v1/keys/a%20b?ttl=5 HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello";
+const std::string kChunkedHead = "PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n";
 const std::string kChunked =
-    "PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
-    "5;x=y\r\nhello\r\n6\r\n world\r\n0\r\nTrailer: dropped\r\n\r\n";
+    kChunkedHead + "5;x=y\r\nhello\r\n6\r\n world\r\n0\r\nTrailer: dropped\r\n\r\n";
 const std::string kGet = "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n";
 
 }  // namespace
@@ -98,6 +102,64 @@ TEST_CASE("http: byte by byte is as good as all at once") {
   Wire wire;
   for (const char c : kPut + kChunked + kGet) wire.Feed(std::string(1, c));
   CHECK(wire.handler.seen.size() == 3);
+
+  Wire empty;
+  for (const char c : kChunkedHead + "0\r\n\r\n") empty.Feed(std::string(1, c));
+  CHECK(empty.status() == 200);
+}
+
+TEST_CASE("http: a damaged request is read or refused alike, wherever its bytes break") {
+  const uint64_t seed = tests::Seed();
+  CAPTURE(seed);
+  std::mt19937_64 random(seed);
+  const std::string_view marks = "\r\n \t;=\",:05";
+  for (int round = 0; round < 3000; ++round) {
+    std::string bytes = round % 2 == 0 ? kPut : kChunked;
+    for (uint64_t left = 1 + random() % 2; left > 0; --left) {
+      const size_t at = random() % bytes.size();
+      const char mark = marks[random() % marks.size()];
+      const size_t removed = random() % 3;
+      bytes.replace(at, removed, random() % 2, mark);
+    }
+    bytes += kGet;
+    CAPTURE(bytes);
+    Wire whole;
+    whole.Feed(bytes);
+    Wire cut;
+    for (size_t at = 0, size = 0; at < bytes.size(); at += size) {
+      size = 1 + random() % 8;
+      cut.Feed(bytes.substr(at, size));
+    }
+    REQUIRE(cut.handler.seen.size() == whole.handler.seen.size());
+    if (!whole.handler.seen.empty()) CHECK(cut.handler.seen[0].body == whole.handler.seen[0].body);
+  }
+}
+
+TEST_CASE("http: a trailer does not become a header") {
+  Wire wire;
+  wire.Feed(kChunkedHead + "0\r\nAuthorization: late\r\n\r\n");
+  REQUIRE(wire.handler.seen.size() == 1);
+  CHECK_FALSE(wire.handler.seen[0].Find("authorization"));
+}
+
+TEST_CASE("http: a head, a chunk's extension and trailers end at their limits") {
+  const std::string line = "X: " + std::string(500, 'a') + "\r\n";
+  const std::pair<std::string, std::string> cases[] = {{"GET /", "aaaaaaaaaa"},
+                                                       {"GET / HTTP/1.1\r\n", line},
+                                                       {kChunkedHead + "5;", "aaaaaaaaaa"},
+                                                       {kChunkedHead + "0\r\n", line}};
+  for (const auto& endless : cases) {
+    CAPTURE(endless.first);
+    const auto& [begin, piece] = endless;
+    Wire wire;
+    wire.Feed(begin);
+    for (size_t fed = 0; fed < 17 << 10; fed += piece.size()) wire.Feed(piece);
+    CHECK(wire.status() == 431);
+  }
+  std::string head = "GET / HTTP/1.1\r\nHost: x\r\nX: ";
+  head.resize(Conversation::Limits().head_bytes_max - 4, 'a');
+  CHECK(StatusOf(head + "\r\n\r\n") == 200);
+  CHECK(StatusOf(head + "a\r\n\r\n") == 431);
 }
 
 TEST_CASE(
@@ -138,6 +200,12 @@ TEST_CASE(
       begin + "Transfer-Encoding: chunked\r\n\r\n-5\r\nhello\r\n0\r\n\r\n",
       begin + "Transfer-Encoding: chunked\r\n\r\n\r\nhello\r\n0\r\n\r\n",
       begin + "Transfer-Encoding: chunked\r\n\r\nfffffffffffffffff\r\nhello\r\n0\r\n\r\n",
+      kChunkedHead + "5;x=\"a\nb\"\r\nhello\r\n0\r\n\r\n",
+      kChunkedHead + "5 \r\nhello\r\n0\r\n\r\n",
+      kChunkedHead + "0\r\nX: a\n\r\n\r\n",
+      begin + "Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
+      begin + "Transfer-Encoding: gzip\r\nContent-Length: 5\r\n\r\nhello",
+      begin + "Transfer-Encoding:\r\n\tchunked\r\n\r\n0\r\n\r\n",
       begin + std::string("X: a\0b\r\n\r\n", 10),
       begin + "\x01: a\r\n\r\n",
       begin + ": a\r\n\r\n",
@@ -181,12 +249,14 @@ TEST_CASE("http: what is not wrong but rare is understood") {
   CHECK(StatusOf("GET / HTTP/1.1\r\nHOST:x\r\nX-Empty:\r\nX-Tab:\ta\t\r\n\r\n") == 200);
   const std::string chunked = "PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: Chunked\r\n\r\n";
   CHECK(StatusOf(chunked + "0\r\n\r\n") == 200);
-  CHECK(StatusOf(chunked + "5 \t;x=y\r\nhello\r\n0 \r\n\r\n") == 200);
+  CHECK(StatusOf(chunked + "5 \t;x=y\r\nhello\r\n0\r\n\r\n") == 200);
 }
 
 TEST_CASE("http: errors name their cause by their status") {
   CHECK(StatusOf("NONSENSE / HTTP/1.1\r\nHost: x\r\n\r\n") == 501);
   CHECK(StatusOf("GET / HTTP/2.0\r\nHost: x\r\n\r\n") == 505);
+  CHECK(StatusOf("GET /a b HTTP/1.1\r\nHost: x\r\n\r\n") == 400);
+  CHECK(StatusOf("GET / HTTP/1.1\nHost: x\n\n") == 400);
   CHECK(StatusOf("GET / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: gzip\r\n\r\n") == 501);
   CHECK(StatusOf("GET / HTTP/1.1\r\nHost: x\r\nExpect: magic\r\n\r\n") == 417);
   CHECK(StatusOf("GET / HTTP/1.1\r\nHost: x\r\nX: " + std::string(20'000, 'a') + "\r\n\r\n") ==
