@@ -5,11 +5,6 @@ set(simulation ${CMAKE_CURRENT_LIST_DIR})
 add_library(loom_machine OBJECT)
 loom_configure_target(loom_machine FOLDERS ${simulation}/machine LINK loom_simulated loom_node)
 target_compile_options(loom_machine PRIVATE -Wno-unused-parameter)  # See wrap.h.
-# The fortified longjmp refuses to change stacks.
-target_compile_options(loom_machine PRIVATE -U_FORTIFY_SOURCE)
-if(LOOM_SANITIZE)
-  target_compile_definitions(loom_machine PRIVATE LOOM_SANITIZED)
-endif()
 target_sources(loom_machine INTERFACE $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:$<TARGET_OBJECTS:loom_machine>>)
 get_target_property(sources loom_machine SOURCES)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})

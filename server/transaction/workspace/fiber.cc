@@ -1,11 +1,12 @@
+// Boost.Context switches the stacks. Its class `fiber` does not fit: it throws an exception through
+// an unfinished body, and its fast variant does not inform the sanitizers. So this file uses the
+// two functions beneath that class.
 #include "server/transaction/workspace/fiber.h"
 
 #include <sys/mman.h>
-#include <ucontext.h>
 
-#include <bit>
+#include <boost/context/detail/fcontext.hpp>
 #include <cassert>
-#include <cstdint>
 #include <utility>
 
 // Sanitizers must be told of each change of stacks. Without them these weak symbols are null.
@@ -23,8 +24,10 @@ extern "C" {
 
 namespace server {
 
+namespace fcontext = boost::context::detail;
+
 struct FiberContext {
-  ucontext_t registers = {};
+  fcontext::fcontext_t registers = nullptr;
   // For the sanitizers.
   const void* bottom = nullptr;
   size_t size = 0;
@@ -37,21 +40,20 @@ namespace {
 constexpr size_t kStackBytes = 8 << 20;  // As a thread has. Only the pages in use take memory.
 constexpr size_t kGuardBytes = 64 << 10;
 
-void OnArrived(FiberContext& here, FiberContext& from) {
+void OnArrived(FiberContext& here, FiberContext& from, fcontext::transfer_t transfer) {
+  from.registers = transfer.fctx;
   if (__sanitizer_finish_switch_fiber != nullptr)
     __sanitizer_finish_switch_fiber(here.saved, &from.bottom, &from.size);
 }
 
-void Switch(FiberContext& from, FiberContext& to, bool returns = true) {
+void Switch(Fiber* fiber, FiberContext& from, FiberContext& to, bool returns = true) {
   if (__sanitizer_start_switch_fiber != nullptr)
     __sanitizer_start_switch_fiber(returns ? &from.saved : nullptr, to.bottom, to.size);
   if (__tsan_switch_to_fiber != nullptr) {
     from.thread = __tsan_get_current_fiber();
     __tsan_switch_to_fiber(to.thread, /*flags=*/0);
   }
-  const int failed = swapcontext(&from.registers, &to.registers);
-  assert(failed == 0);
-  OnArrived(from, to);
+  OnArrived(from, to, fcontext::jump_fcontext(to.registers, fiber));
 }
 
 }  // namespace
@@ -72,16 +74,18 @@ std::unique_ptr<Fiber> Fiber::Create(std::function<void()> body) {
 
 Fiber::Fiber(std::function<void()> body, void* stack)
     : body_(std::move(body)), stack_(stack), contexts_(std::make_unique<Contexts>()) {
-  FiberContext& own = contexts_->body;
-  const int failed = getcontext(&own.registers);
-  assert(failed == 0);
-  own.bottom = own.registers.uc_stack.ss_sp = stack;
-  own.size = own.registers.uc_stack.ss_size = kStackBytes;
-  if (__tsan_create_fiber != nullptr) own.thread = __tsan_create_fiber(/*flags=*/0);
-  // makecontext passes only arguments of the size of an int.
-  const auto address = std::bit_cast<uint64_t>(this);
-  makecontext(&own.registers, reinterpret_cast<void (*)()>(&Enter), 2,
-              static_cast<unsigned>(address >> 32), static_cast<unsigned>(address));
+  const auto enter = [](fcontext::transfer_t transfer) {
+    Fiber& self = *static_cast<Fiber*>(transfer.data);
+    OnArrived(self.contexts_->body, self.contexts_->caller, transfer);
+    self.body_();
+    self.ended_ = true;
+    Switch(&self, self.contexts_->body, self.contexts_->caller, /*returns=*/false);
+  };
+  contexts_->body = {.registers = fcontext::make_fcontext(static_cast<char*>(stack) + kStackBytes,
+                                                          kStackBytes, enter),
+                     .bottom = stack,
+                     .size = kStackBytes};
+  if (__tsan_create_fiber != nullptr) contexts_->body.thread = __tsan_create_fiber(/*flags=*/0);
 }
 
 Fiber::~Fiber() {
@@ -91,19 +95,11 @@ Fiber::~Fiber() {
   munmap(stack_, kStackBytes);
 }
 
-void Fiber::Enter(unsigned high, unsigned low) {
-  Fiber& self = *std::bit_cast<Fiber*>(uint64_t{high} << 32 | low);
-  OnArrived(self.contexts_->body, self.contexts_->caller);
-  self.body_();
-  self.ended_ = true;
-  Switch(self.contexts_->body, self.contexts_->caller, /*returns=*/false);
-}
-
 void Fiber::Resume() {
   assert(!ended_);
-  Switch(contexts_->caller, contexts_->body);
+  Switch(this, contexts_->caller, contexts_->body);
 }
 
-void Fiber::Suspend() { Switch(contexts_->body, contexts_->caller); }
+void Fiber::Suspend() { Switch(this, contexts_->body, contexts_->caller); }
 
 }  // namespace server

@@ -24,7 +24,6 @@ class Fiber {
   struct Contexts;
 
   Fiber(std::function<void()> body, void* stack);
-  static void Enter(unsigned high, unsigned low);
 
   const std::function<void()> body_;
   void* const stack_;

@@ -2,6 +2,7 @@
 
 #include <cassert>
 #include <cerrno>
+#include <utility>
 
 #include "tests/simulation/machine/machine.h"
 #include "tests/simulation/uncounted.h"
@@ -9,13 +10,7 @@
 namespace sim {
 
 Thread::Thread(EventQueue& queue, Process* process, std::function<void()> body)
-    : queue_(queue),
-      process_(process),
-      fiber_(server::Fiber::Create([this, body = std::move(body)] {
-        body();
-        returned_ = true;
-        Suspend();
-      })) {
+    : queue_(queue), process_(process), fiber_(server::Fiber::Create(std::move(body))) {
   assert(fiber_ != nullptr);
   Wake();
 }
@@ -27,7 +22,7 @@ void Thread::Park(Time until) {
   if (!computing_) clock_reads = 0;
   const int own_errno = errno;
   const int own_depth = std::exchange(Uncounted::depth, 0);
-  Suspend();
+  fiber_->Suspend();
   Uncounted::depth = own_depth;
   errno = own_errno;
 }
@@ -62,31 +57,14 @@ void Thread::SetAlarm() {
   });
 }
 
-// A fiber's own switch makes a system call, which would take a fifth of a run's time. Only the
-// sanitizers need it.
-#ifdef LOOM_SANITIZED
-void Thread::Resume() { fiber_->Resume(); }
-void Thread::Suspend() { fiber_->Suspend(); }
-#else
-void Thread::Resume() {
-  if (_setjmp(scheduler_) != 0) return;
-  if (std::exchange(begun_, true)) _longjmp(own_, 1);
-  fiber_->Resume();
-}
-
-void Thread::Suspend() {
-  if (_setjmp(own_) == 0) _longjmp(scheduler_, 1);
-}
-#endif
-
 void Thread::Run() {
   if (ended() || (process_ != nullptr && process_->ended())) return;
   if (process_ != nullptr && queue_.now() < process_->paused_until)
     return Wake(process_->paused_until - queue_.now() + process_->machine().SchedulingDelay());
   current_ = this;
-  Resume();
+  fiber_->Resume();
   current_ = nullptr;
-  if (returned_) fiber_.reset();
+  if (fiber_->ended()) fiber_.reset();
   if (process_ != nullptr) process_->machine().AfterRunning();
 }
 

@@ -1,7 +1,6 @@
 // Threads in virtual time. Each is a fiber, and runs until it waits.
 #pragma once
 
-#include <csetjmp>
 #include <functional>
 #include <memory>
 
@@ -37,18 +36,12 @@ class Thread {
  private:
   void SetAlarm();
   void Run();
-  void Resume();
-  void Suspend();
 
   static inline Thread* current_ = nullptr;  // NOLINT(readability-identifier-naming)
 
   EventQueue& queue_;
   Process* const process_;
   std::unique_ptr<server::Fiber> fiber_;
-  [[maybe_unused]] std::jmp_buf own_ = {};
-  [[maybe_unused]] std::jmp_buf scheduler_ = {};
-  [[maybe_unused]] bool begun_ = false;
-  bool returned_ = false;
   Time parked_until_ = kNever;
   Time alarm_at_ = kNever;  // Most waits end early, so they share one event.
   Time cpu_time_ = 0;
