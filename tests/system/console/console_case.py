@@ -1,4 +1,7 @@
-"""What the tests in Chromium share. CONSOLE_SCREENSHOTS names a folder for pictures."""
+"""What the tests in Chromium share. CONSOLE_SCREENSHOTS names a folder for pictures.
+
+With that folder, test_browser.py first runs a load for five minutes, or for CONSOLE_LOAD_SECONDS.
+"""
 
 import json
 import os
