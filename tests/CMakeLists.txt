@@ -11,9 +11,16 @@ function(loom_test_program name)
   target_link_libraries(${name} PRIVATE loom_test_main)
 endfunction()
 
+# What tools/test builds with --fast, and without options. tests/schedule.cmake names the quick tests.
+add_custom_target(unit_tests)
+add_custom_target(quick_tests)
+add_dependencies(unit_tests fuzz_replay)
+add_dependencies(quick_tests unit_tests loomcache scenarios simulator crash_client crash_network crash_clock)
+
 # One program for each folder of tests/unit. Takes the arguments of loom_program.
 function(loom_unit_test folder)
   loom_test_program(${folder}_test SOURCES unit/${folder}/*.cc ${ARGN})
+  add_dependencies(unit_tests ${folder}_test)
   add_test(NAME unit.${folder} COMMAND ${folder}_test)
   set_tests_properties(unit.${folder} PROPERTIES LABELS unit TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
@@ -116,4 +123,3 @@ loom_program(simulator SOURCES simulation/simulator/main.cc LINK loom_simulator)
 
 include(suites.cmake)
 include(schedule.cmake)
-include(nightly/parts.cmake)

@@ -7,8 +7,8 @@ cmake_path(GET PROJECT_BINARY_DIR FILENAME preset)
 # with 77, or if Python's unittest ends without a failure but has skipped a case.
 function(loom_test name timeout)
   string(REGEX MATCH "^[a-z0-9]+" label ${name})
-  if(label STREQUAL nightly)
-    set(only CONFIGURATIONS Nightly)
+  if(label MATCHES "^(nightly|release)$")
+    set(only CONFIGURATIONS Long)
   endif()
   add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} ${only})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} SKIP_RETURN_CODE 77
@@ -17,10 +17,7 @@ endfunction()
 
 # The deliberate faults still fit the sources, and the simulator finds each of them.
 loom_test(unit.mutations 60 tests/run mutate --check)
-foreach(share 1 2 3 4)
-  loom_test(nightly.mutations_${share} 7200 tests/run mutate --seconds 600 --share ${share}/4)
-endforeach()
-loom_test(unit.nightly_parts 300 tests/run tests/nightly/test_parts.py)
+loom_test(release.mutations 28800 tests/run mutate --seconds 600)
 # MOVE of a large key that the copier follows in both databases.
 loom_test(unit.slot_copier_move 60 env LOOM_SEED=929683579 $<TARGET_FILE:partition_test> "--test-case=slot copier:*")
 # On a real file system: unit.storage may keep its files in memory.
@@ -51,7 +48,7 @@ loom_test(integration.closing 300 tests/run tests/system/integration/test_closin
 loom_test(integration.log 60 tests/run tests/system/integration/test_log.py ${server})
 loom_test(integration.ports 60 tests/run tests/system/integration/test_ports.py)
 loom_test(integration.check_config 120 tests/run tests/system/integration/check_config.py ${server})
-loom_test(integration.redis_py 300 tests/run clients --preset ${preset})
+loom_test(integration.redis_py 300 tests/run tests/compatibility/libraries/test_clients.py --preset ${preset})
 loom_test(integration.helpers 600 tests/run tests/system/helpers/test_helpers.py ${server})
 loom_test(integration.http_leases 600 tests/run tests/system/helpers/test_http.py ${server})
 loom_test(integration.metrics 120 tests/run tests/system/integration/metrics_check.py --binary ${server})
@@ -65,7 +62,7 @@ if(NOT LOOM_SANITIZE)  # A sanitizer's own memory would count.
   loom_test(integration.memory 600 ${memory_check} --maxmemory-mb 16 --write-mb 200 --value-bytes 16000
             --partitions 16 --peer killed)
   loom_test(integration.process_memory 900 tests/run tests/system/integration/test_process_memory.py ${server})
-  loom_test(nightly.memory 7200 ${memory_check})
+  loom_test(release.memory 7200 ${memory_check})
 endif()
 
 foreach(area answers busy databases eviction failover families growing leases one_server order partitions peer_access
@@ -79,7 +76,7 @@ foreach(cases "answers.py $0 Search Json" "families.py $0 AcrossPartitions" "lea
               "search_commands.py $0 OneServer" "spanning_scripts.py $0" "streams.py $0 Reads")
   string(APPEND other_shape " && tests/run tests/system/replicated/test_${cases}")
 endforeach()
-loom_test(nightly.other_shape 1800 env LOOM_SHAPE=view=one-redis,nodes=4,partitions=16,threads=3
+loom_test(release.other_shape 1800 env LOOM_SHAPE=view=one-redis,nodes=4,partitions=16,threads=3
           sh -c "${other_shape}" ${server})
 set(heal tests/run heal-test --preset ${preset})
 set(patient --settings --election-timeout-ms 2000 --phi-acceptable-pause-ms 1500)
@@ -91,124 +88,79 @@ loom_test(replicated.threads 300 tests/run tests/system/replicated/test_threads.
 loom_test(replicated.master_port 300 tests/run tests/system/replicated/test_master_port.py ${server})
 loom_test(replicated.moving 300 tests/run tests/system/replicated/test_moving.py ${server})
 loom_test(replicated.planned 600 tests/run tests/system/replicated/test_planned.py ${server})
-loom_test(nightly.planned 3600 tests/run tests/system/replicated/test_planned.py ${server} --full)
-loom_test(nightly.busy 3600 tests/run tests/system/replicated/test_busy.py ${server} --full)
-loom_test(replicated.redis_py 120 tests/run sentinel-clients --preset ${preset} --failovers 3 redis-py)
+loom_test(release.planned 3600 tests/run tests/system/replicated/test_planned.py ${server} --full)
+loom_test(release.busy 3600 tests/run tests/system/replicated/test_busy.py ${server} --full)
+loom_test(replicated.redis_py 120 tests/run measure sentinel-clients --preset ${preset} --failovers 3 redis-py)
 
-loom_test(differential.coverage 60 tests/run diff-test --binary ${server} --coverage --check)
+loom_test(differential.coverage 60 tests/run tests/compatibility/differential/coverage.py ${server} --check)
 loom_test(differential.seeds 60 tests/run tests/compatibility/differential/test_seeds.py)
 loom_test(differential.findings 60 tests/run tests/compatibility/differential/test_findings.py)
 loom_test(differential.dialogues 180 tests/run tests/compatibility/differential/dialogues.py --binary ${server})
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/differential/copying.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/compatibility/upgrades/suites.cmake)
 
-# Randomised tests do a fixed amount of work, and print their seed. tools/test fixes it; --seed keeps it fixed
-# at night too. Their nightly twins run for a time, with fresh seeds.
-set(crash_test tests/run crash-test --preset ${preset} --built --must-have-namespaces)
-loom_test(integration.crash 300 ${crash_test} --rounds 7 --in-order --faults
-          kill-majority,halves,pause-leader,deaf-leader,shuffling-links,kill-all,rolling-restart)
-loom_test(nightly.crash 3600 ${crash_test} --rounds 100)
-loom_test(replicated.crash 300 ${crash_test} --standalone --rounds 4 --in-order --faults
-          kill-leader,deaf-leader,shuffling-links,kill-all)
-loom_test(nightly.crash_one_leader 3600 ${crash_test} --standalone --rounds 100)
-loom_test(nightly.crash_one_redis 3600 ${crash_test} --one-redis --transactions --pipeline-order --rounds 100)
-loom_test(integration.crash_transactions 300 ${crash_test} --transactions --pipeline-order --rounds 2 --in-order
-          --faults crash-at-step,halves)
-loom_test(nightly.crash_moves 3600 ${crash_test} --moves --transactions --pipeline-order --rounds 100)
-loom_test(nightly.grow 3600 tests/run grow --preset ${preset})
-loom_test(nightly.grow_caches 7200 tests/run grow-caches --binary ${server})
+loom_test(release.grow 3600 tests/run grow --preset ${preset})
+loom_test(release.grow_caches 7200 tests/run grow --preset ${preset} --caches 50)
 loom_test(replicated.persistence 600 tests/run tests/system/replicated/test_persistence.py ${server} Changes FullDisk)
-loom_test(nightly.persistence 3600 tests/run tests/system/replicated/test_persistence.py ${server} EveryChange)
-loom_test(nightly.crash_transactions 3600 ${crash_test} --transactions --pipeline-order --rounds 100)
-
-foreach(kind single threads cluster standalone)
-  set(random_clients tests/run random-clients --preset ${preset} --server ${kind})
-  loom_test(integration.random_clients_${kind} 300 ${random_clients} --connections 400 --seed 1)
-  loom_test(nightly.random_clients_${kind} 3600 ${random_clients} --seconds 200)
-endforeach()
-
-set(random_clients tests/run random-clients --preset ${preset} --server forward)
-loom_test(integration.random_clients_forward 300 ${random_clients} --connections 200 --seed 1)
-loom_test(nightly.random_clients_forward 3600 ${random_clients} --seconds 200)
-
-loom_test(differential 300 tests/run diff-test --binary ${server} --rounds 100 --seed 2)
-loom_test(nightly.differential 3600 tests/run diff-test --binary ${server} --minutes 10)
-loom_test(differential.one_leader 300 tests/run diff-test --binary ${server} --standalone --rounds 44 --seed 2)
-loom_test(nightly.one_leader 3600 tests/run diff-test --binary ${server} --standalone --minutes 10)
-loom_test(differential.forward 300 tests/run diff-test --binary ${server} --forward --rounds 15 --seed 2)
-loom_test(differential.one_redis 300 tests/run diff-test --binary ${server} --one-redis 16 --rounds 15 --seed 2)
-loom_test(nightly.one_redis 3600 tests/run diff-test --binary ${server} --one-redis 16 --minutes 10)
-loom_test(nightly.forward 3600 tests/run diff-test --binary ${server} --forward --minutes 10)
+loom_test(release.persistence 3600 tests/run tests/system/replicated/test_persistence.py ${server} EveryChange)
 
 set(test_compression tests/run tests/system/integration/test_compression.py ${server} $<TARGET_FILE:loomcache_admin>)
 set(compressed env LOOM_COMPRESSION=force)
-set(compressed_diff ${compressed} tests/run diff-test --binary ${server})
 loom_test(integration.compression 600 ${test_compression} Single)
 loom_test(integration.compression_cluster 900 ${test_compression} Cluster)
-loom_test(differential.compression 300 ${compressed_diff} --rounds 22 --seed 3)
-loom_test(nightly.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression} Cluster)
-loom_test(nightly.compressed_diff_one_redis 3600 ${compressed_diff} --one-redis 16 --minutes 5)
-loom_test(nightly.compressed_diff_tiered 3600 ${compressed_diff} --tiering --forward --moves --minutes 5)
-loom_test(nightly.compressed_search 900 ${compressed} tests/run tests/system/replicated/test_search_commands.py ${server})
-loom_test(nightly.compressed_applications 3600 sh -c "tools/setup --applications && $*" sh ${compressed}
+loom_test(release.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression} Cluster)
+loom_test(release.compressed_search 900 ${compressed} tests/run tests/system/replicated/test_search_commands.py ${server})
+loom_test(release.compressed_applications 3600 sh -c "tools/setup --applications && $*" sh ${compressed}
           tests/run applications --preset ${preset})
 
-loom_test(nightly.soak 3600 tests/run soak --server ${server} --minutes 44)
+loom_test(release.soak 3600 tests/run soak --server ${server} --minutes 44)
 
-# Tiering. The nightly runs keep their files on a real disk, except those that flush before each command.
+# Tiering. The long runs keep their files on a real disk, except those that flush before each command.
 set(tiering_programs ${server} $<TARGET_FILE:loomcache_admin> $<TARGET_FILE:loomcache_inspect>)
 foreach(area tiering tiering_faults tiering_cluster tiering_races)
   set(test_${area} tests/run tests/system/integration/test_${area}.py ${tiering_programs})
-  loom_test(nightly.${area} 3600 env LOOM_SCALE=8 ${test_${area}})
+  loom_test(release.${area} 3600 env LOOM_SCALE=8 ${test_${area}})
 endforeach()
 loom_test(integration.tiering 600 ${test_tiering})
 loom_test(integration.tiering_faults 600 ${test_tiering_faults})
 loom_test(integration.tiering_cluster 600 ${test_tiering_cluster} Followers Handovers Partitions Damage Huge)
 foreach(role cache store)
-  loom_test(nightly.tiered_week_${role} 3600 tests/run tiered-week --binary ${server}
+  loom_test(release.tiered_week_${role} 3600 tests/run measure tiered-week --binary ${server}
             --admin $<TARGET_FILE:loomcache_admin> --role ${role})
 endforeach()
-set(tiered_diff tests/run diff-test --binary ${server} --tiering)
-loom_test(differential.tiering 300 ${tiered_diff} --rounds 6 --seed 2)
-loom_test(nightly.tiered_diff 3600 ${tiered_diff} --minutes 10)
-loom_test(nightly.tiered_diff_one_leader 3600 ${tiered_diff} --standalone --minutes 5)
-loom_test(nightly.tiered_diff_one_redis 3600 ${tiered_diff} --one-redis 16 --minutes 10)
-loom_test(nightly.tiered_diff_forward 3600 ${tiered_diff} --forward --moves --minutes 5)
-loom_test(nightly.tiered_diff_dialogues 3600 tests/run tests/compatibility/differential/dialogues.py --binary ${server}
+loom_test(release.tiered_dialogues 3600 tests/run tests/compatibility/differential/dialogues.py --binary ${server}
           --tiering)
 set(forced env LOOM_TIERING=force)
-loom_test(nightly.tiered_crash 3600 ${forced} ${crash_test} --rounds 50)
-loom_test(nightly.tiered_crash_moves 3600 ${forced} ${crash_test} --moves --transactions --pipeline-order --rounds 50)
 foreach(area aggregations answers databases families resizing search search_commands search_examples spanning
         spanning_scripts)
-  loom_test(nightly.tiered_${area} 900 ${forced} tests/run tests/system/replicated/test_${area}.py ${server})
+  loom_test(release.tiered_${area} 900 ${forced} tests/run tests/system/replicated/test_${area}.py ${server})
 endforeach()
-loom_test(nightly.tiered_vector_sets 900 ${forced} tests/run tests/compatibility/families/test_vector_sets.py ${server})
-loom_test(nightly.tiered_libraries 1800 ${forced} tests/run tests/compatibility/libraries/test_libraries.py ${server})
-
-set(replicas tests/run tests/compatibility/differential/replicas.py --binary ${server})
-loom_test(differential.replicas 300 ${replicas} --rounds 12)
-loom_test(nightly.replicas 3600 ${replicas} --seconds 600)
+loom_test(release.tiered_vector_sets 900 ${forced} tests/run tests/compatibility/families/test_vector_sets.py ${server})
+loom_test(release.tiered_libraries 1800 ${forced} tests/run tests/compatibility/libraries/test_libraries.py ${server})
 
 include(${CMAKE_CURRENT_LIST_DIR}/fuzz/replay.cmake)
-loom_test(nightly.fuzz 7200 tests/run fuzz --seconds 150)
+loom_test(nightly.fuzz 7200 tests/run fuzz --seconds 75)
 # The debug preset has smaller unity batches, so only it shows some missing includes.
-loom_test(nightly.debug 7200 tools/test --fast)
+loom_test(release.debug 7200 tools/test --fast)
 foreach(kind thread address)
   loom_test(nightly.sanitize_${kind} 7200 tests/run sanitize ${kind} --programs ${PROJECT_BINARY_DIR})
 endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
 loom_test(simulation.scenarios 600 scenarios)
-# TODO: Draw full-nodes here as at night, once no seed of it kills a node with several threads.
-loom_test(simulation.seeds 600 simulator --first 1 --seeds $<IF:$<CONFIG:Debug>,10,100> --jobs 2 --without full-nodes)
-loom_test(simulation.full_nodes 600 simulator --with full-nodes --first 5 --seeds 9 --jobs 1)
+set(seeds tests/run tests/simulation/seeds.py $<TARGET_FILE:simulator>)
+loom_test(simulation.quick 600 ${seeds} search --first 101 --seeds $<IF:$<CONFIG:Debug>,10,40> --jobs 2)
+if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)  # The build whose failures are listed.
+  loom_test(simulation.seeds 900 ${seeds} check)
+endif()
+loom_test(unit.expected_failures 60 tests/run tests/simulation/test_seeds.py)
+# One job each, because the fuzzers have the other core.
 loom_test(nightly.sessions 3600 env LOOM_RUNS=3000 $<TARGET_FILE:scenarios> "--test-case=session fuzzer:*")
-loom_test(nightly.simulation 3600 simulator --minutes 20 --jobs 2)
-loom_test(nightly.simulation_twice 3600 simulator --twice --minutes 2 --jobs 2)
-loom_test(nightly.simulation_moves 3600 simulator --with moves,transactions --minutes 8 --jobs 2)
+loom_test(nightly.simulation 3600 ${seeds} search --minutes 14)
+loom_test(nightly.simulation_twice 3600 ${seeds} search --twice --minutes 2)
+loom_test(nightly.simulation_moves 3600 ${seeds} search --with moves,transactions --minutes 6)
 loom_test(differential.vector_sets 300 tests/run tests/compatibility/families/test_vector_sets.py ${server})
-foreach(folder system/admin system/backup system/console system/interop system/limits system/overview deployment/k8s
-               compatibility/libraries)
+foreach(folder system/admin system/backup system/campaign system/console system/interop system/limits system/overview
+               deployment/k8s compatibility/libraries)
   include(${CMAKE_CURRENT_LIST_DIR}/${folder}/suites.cmake)
 endforeach()

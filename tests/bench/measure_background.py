@@ -1,6 +1,6 @@
 """Measures how long a client waits while several kinds of background work run, and how long that work takes.
 
-    tests/run tests/bench/measure_background.py build/release/loomcache path/to/older/loomcache
+    tests/run measure background build/release/loomcache path/to/older/loomcache
 
 Each program runs twice: with only the measuring client, and beside a client that sends pipelines without a pause.
 """

@@ -1,6 +1,6 @@
 """Measures what a checkpoint writes after small changes to a hash of two million fields.
 
-    tests/run tests/bench/measure_chunks.py build/release/loomcache
+    tests/run measure chunks build/release/loomcache
 """
 
 import pathlib

@@ -1,6 +1,6 @@
 """Measures the memory of JSON documents against their text, and the CPU time of changes in small and large ones.
 
-    tests/run tests/bench/measure_json.py build/release/loomcache
+    tests/run measure json build/release/loomcache
 """
 
 import json

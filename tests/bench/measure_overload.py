@@ -1,6 +1,6 @@
 """Measures throughput and latency before, during and after a burst of five times the capacity.
 
-    tests/run tests/bench/measure_overload.py build/release/tests/bench_client \\
+    tests/run measure overload build/release/tests/bench_client \\
         build/release/loomcache valkey-server
 
 Pipelines are due at fixed times. Each connection has at most one outstanding, and one that finds no free connection

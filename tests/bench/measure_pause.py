@@ -1,6 +1,6 @@
 """Measures how long a cluster has only two copies after a pause of its master.
 
-    tests/run tests/bench/measure_pause.py build/release/loomcache
+    tests/run measure pause build/release/loomcache
 
 Three nodes hold one partition with values of 1 kB, and clients overwrite them all the time. The master stands still
 for 1.5 s. The time runs from its return until it answers, from its own keys, a read of what its successor has written.

@@ -1,7 +1,7 @@
 """Measures a search index: memory, CPU time of writes and queries, recall, and the delay of other clients.
 
-    tests/run tests/bench/measure_search.py --count 10000 build/release/loomcache
-    tests/run tests/bench/measure_search.py --count 1000000 --no-vectors build/release/loomcache
+    tests/run measure search --count 10000 build/release/loomcache
+    tests/run measure search --count 1000000 --no-vectors build/release/loomcache
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Measures the CPU time, recall and memory of a vector set, when it is new and after replacements.
 
-    tests/run tests/bench/measure_vectors.py --count 10000 build/release/loomcache path/to/redis-server
+    tests/run measure vectors --count 10000 build/release/loomcache path/to/redis-server
 
 The servers get the same commands in alternating batches, so that a busy machine slows them alike.
 """

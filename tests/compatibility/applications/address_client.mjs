@@ -1,4 +1,4 @@
-// For tests/run one-address, which describes the output: address_client.mjs NAME PORT LIBRARY
+// For tests/run measure one-address, which describes the output: address_client.mjs NAME PORT LIBRARY
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 

@@ -1,4 +1,4 @@
-"""redis-py for tests/run one-address, which describes the output: redis_py_address_client.py NAME PORT"""
+"""redis-py for tests/run measure one-address, which describes the output: redis_py_address_client.py NAME PORT"""
 
 import os
 import sys

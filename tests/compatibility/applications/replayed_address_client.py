@@ -1,4 +1,4 @@
-"""A replay of StackExchange.Redis for tests/run one-address: replayed_address_client.py NAME PORT
+"""A replay of StackExchange.Redis for tests/run measure one-address: replayed_address_client.py NAME PORT
 
 The library reads the role when it connects and then every 60 s, here every second. It fails each write while that
 role is a replica's. It reconnects when its connection is closed, or has been silent for four of its timeouts of 5 s.

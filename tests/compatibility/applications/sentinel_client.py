@@ -1,4 +1,4 @@
-"""Writes through Sentinel, as tests/run sentinel-clients drives it: sentinel_client.py redis-py PORT..."""
+"""Writes through Sentinel, as tests/run measure sentinel-clients drives it: sentinel_client.py redis-py PORT..."""
 
 import contextlib
 import os

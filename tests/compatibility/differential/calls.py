@@ -3,7 +3,7 @@
 import dataclasses
 import re
 
-import diff_test
+import patterns
 from replies import CONTAINERS, SCANS, Reference, in_any_order, same
 from syntax import Writer
 from words import Key, Words
@@ -32,7 +32,7 @@ pfadd <k> <v> <v> <m> <m>
 setbit <k> <bit> 1
 set <k> <v>
 """.strip().splitlines()
-# Like diff_test.PATTERNS, for a server that has the commands of Redis 8.8.
+# Like patterns.PATTERNS, for a server that has the commands of Redis 8.8.
 NEWER = """
 increx <k> byint <n> lbound <i> ubound <n> ?saturate
 increx <k> byfloat <f> ubound <i> ?saturate ex <far> ?enx
@@ -113,7 +113,7 @@ class Calls:
         self.random, self.writer = self.words.random, Writer(self.words)
         self.commands, self.missing = commands, set(missing)
         self.patterns = {}
-        for pattern in [*diff_test.PATTERNS, *(NEWER if "increx" in commands else ())]:
+        for pattern in [*patterns.PATTERNS, *(NEWER if "increx" in commands else ())]:
             self.patterns.setdefault(self.command_of(pattern), []).append(pattern)
         self.only = only
         self.weights = {name: 1.0 for name, command in commands.items()

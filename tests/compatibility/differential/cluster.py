@@ -1,5 +1,7 @@
 """A cluster whose nodes keep the same values in different encodings."""
 
+from collections.abc import Sequence
+
 from loomtools.deployment import Deployment
 from loomtools.wait import wait_until
 from wire import Connection
@@ -16,11 +18,9 @@ ENCODINGS = [
 
 
 class Cluster(Deployment):
-    def __init__(self, binary: str, first: str | None = None) -> None:
-        """`first`: another program for the first node."""
-        super().__init__(binary, ["--checkpoint-wal-size", "8mb", "--wal-segment-size", "4mb"], view="redis-cluster",
-                         partitions=PARTITIONS, until="started")
-        self.servers[0].command[0] = first or binary
+    def __init__(self, binary: str, settings: Sequence[str] = ()) -> None:
+        super().__init__(binary, ["--checkpoint-wal-size", "8mb", "--wal-segment-size", "4mb", *settings],
+                         view="redis-cluster", partitions=PARTITIONS, until="started")
         for node, encodings in zip(self.servers, ENCODINGS):
             node.command += encodings
 

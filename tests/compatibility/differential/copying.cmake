@@ -7,7 +7,7 @@ loom_test(differential.copying_scan 180 tests/run tests/compatibility/differenti
 foreach(area files live clusters migration sentinel)
   loom_test(differential.copying_${area} 300 tests/run tests/compatibility/differential/copying_${area}.py ${server})
 endforeach()
-loom_test(nightly.copying_migration 900
+loom_test(release.copying_migration 900
           env KEYS=300000 WRITING_S=60 tests/run tests/compatibility/differential/copying_migration.py ${server})
 
 loom_unit_test(copier LINK loom_copier Threads::Threads)

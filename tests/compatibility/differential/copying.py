@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Tests tools/copy-from-redis: from a Redis under writes to LoomCache, then to a cluster, and back to Redis.
 
-    tests/compatibility/differential/copying.py --binary build/release/loomcache [--seed 1] [--scan]
+    tests/run tests/compatibility/differential/copying.py --binary build/release/loomcache [--seed 1] [--scan]
 
 Exits with 1 unless all servers end up with the same data.
 """

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """Tests tools/copy-from-redis with a Redis that blocks PSYNC and CONFIG, as managed services do.
 
-    tests/compatibility/differential/copying_blocked.py --binary build/release/loomcache
+    tests/run tests/compatibility/differential/copying_blocked.py --binary build/release/loomcache
 
 Exits with 1 if something was not copied that should have been.
 """

@@ -1,9 +1,11 @@
 """Generates docs/reference/commands.md from COMMAND and COMMAND DOCS of Redis 8.8, Valkey 9.1 and LoomCache."""
 
+import argparse
 import collections
 import contextlib
 import pathlib
 import re
+import sys
 import textwrap
 from collections.abc import Iterable, Iterator
 
@@ -23,8 +25,8 @@ CHOICES = ("maxmemory-policy", "notify-keyspace-events")
 HEAD = """# Commands
 
 LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, time series and slot migration.
-`COMMAND DOCS` describes each. `tests/run diff-test --coverage` generates this page from the three servers, and
-`tests/run diff-test` compares their replies. See also [Limits](limits.md)."""
+`COMMAND DOCS` describes each. `tools/generate/commands-page` generates this page from the three servers, and
+`tests/run campaign` compares their replies. See also [Limits](limits.md)."""
 FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search")
 MODULES = ("See [JSON](../data/json.md), [filters](../data/filters.md), [sketches](../data/sketches.md), "
            "[vector sets](../data/vector-sets.md) and [search](../data/search.md).")
@@ -182,7 +184,7 @@ def wrapped(line: str) -> str:
     return textwrap.fill(line, 120, subsequent_indent="  " if line.startswith("- ") else "", break_on_hyphens=False)
 
 
-def main(redis_program: str, our_program: str, only_check: bool) -> int:
+def generate(redis_program: str, our_program: str, only_check: bool) -> int:
     """Writes the page, or checks it. Without the newest peers, only looks for what the reference has more."""
     valkey_program = reference.find(reference.VALKEY)
     with contextlib.ExitStack() as stack:
@@ -198,11 +200,24 @@ def main(redis_program: str, our_program: str, only_check: bool) -> int:
         print(f"described in the words of Redis or Valkey: {' '.join(sorted(copied))}")
         return 1
     if reference.series(redis_program) != reference.REDIS or not valkey:
-        print(f"{FILE.name} needs Redis 8.8 and Valkey 9.1 in REDIS_PEERS: see tests/run redis-peers")
+        print(f"{FILE.name} needs Redis 8.8 and Valkey 9.1 in REDIS_PEERS: see tests/run install redis-peers")
         return 0 if only_check and all(each in " ".join(FILE.read_text().split()) for each in missing) else 1
     if not only_check:
         FILE.write_text(text)
     elif text != FILE.read_text():
-        print(f"{FILE.name} is not up to date: run tests/run diff-test --coverage")
+        print(f"{FILE.name} is not up to date: run tools/generate/commands-page")
         return 1
     return 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary")
+    parser.add_argument("--check", action="store_true", help="only check that the page is up to date")
+    options = parser.parse_args()
+    redis_program = reference.choose()
+    return generate(redis_program, options.binary, options.check) if reference.is_comparable(redis_program) else 77
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the dialogues of dialogues.txt against redis-server and loomcache, and compares what each client receives."""
 
 import argparse

@@ -1,27 +1,17 @@
-#!/usr/bin/env python3
-"""Sends random calls to a cluster of three nodes, and checks that all replicas end up equal.
+"""The campaign's check `replicas`: sends random calls to three nodes, and checks that all replicas end up equal.
 
-    tests/compatibility/differential/replicas.py --binary build/release/loomcache --seconds 60 [--seed 1]
-
-It uses the calls of tests/run diff-test: valid and invalid, alone and in transactions, also on keys that expire
-soon. The nodes use different encodings for collections, to expose any dependence on one. Between rounds, nodes are
-killed and recover from their logs, from checkpoints, or after many writes from a peer's snapshot. After each round,
-CLUSTER VERIFY on every node compares the replicas.
-
-With --first, the first node runs another binary, such as an earlier release. Both versions must interpret each other's
-log entries in the same way.
-
-The seed is printed; it replays the calls, though not their timing. Exits with 1 if replicas differ.
+The calls are valid and invalid, alone and in transactions, also on keys that expire soon. The nodes use different
+encodings for collections, to expose any dependence on one. Between rounds, nodes are killed and recover from their
+logs, from checkpoints, or after many writes from a peer's snapshot. CLUSTER VERIFY then compares the replicas.
 """
 
-import argparse
-import sys
+import collections
 import time
 
 from calls import Calls
 from cluster import NODES, Cluster
 from contents import READ, canonical, reading
-from loomtools.seeds import choose_seed
+from loomtools.campaign.run import Run
 from replies import is_error
 from syntax import read_commands
 from wire import Connection, Lost, parse_all
@@ -29,6 +19,7 @@ from words import ANY_KEY, Key
 
 TAGS = 12
 BATCH = 40
+ROUNDS_MIN = 6
 REFUSED = (b"MOVED", b"CLUSTERDOWN", b"TRYAGAIN", b"EXECABORT")
 SHORT_LIVED = """
 set <k> <v> px <soon>
@@ -155,47 +146,30 @@ def disturb(cluster, sender, calls):
     return kind
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--binary", required=True)
-    parser.add_argument("--first", help="another program for the first node")
-    parser.add_argument("--seconds", type=float, default=20)
-    parser.add_argument("--rounds", type=int, help="instead of a time")
-    parser.add_argument("--seed", type=int, default=choose_seed())
-    options = parser.parse_args()
-    print(f"seed {options.seed}", flush=True)
-    sent = done = rounds = compared = 0
-    kinds = {}
-    with Cluster(options.binary, options.first) as cluster:
-        try:
+def check(run: Run) -> int:
+    run.force_features()
+    sent = done = compared = 0
+    kinds: collections.Counter[str] = collections.Counter()
+    with Cluster(run.binary, run.settings) as cluster:
+        cluster.wait_ready()
+        sender = Sender(cluster)
+        calls = Batches(run.seed, read_commands(Connection(cluster.first_port, 3)))
+        for number in run.rounds(ROUNDS_MIN):
+            for _ in range(100):
+                tag = calls.random.randrange(TAGS)
+                batch = calls.batch(tag)
+                sent += len(batch)
+                done += sender.send(tag, batch)
+            kind = disturb(cluster, sender, calls)
+            kinds[kind] += 1
             cluster.wait_ready()
-            sender = Sender(cluster)
-            calls = Batches(options.seed, read_commands(Connection(cluster.first_port, 3)))
-            deadline = time.monotonic() + options.seconds
-            while (rounds < options.rounds if options.rounds else time.monotonic() < deadline):
-                for _ in range(100):
-                    tag = calls.random.randrange(TAGS)
-                    batch = calls.batch(tag)
-                    sent += len(batch)
-                    done += sender.send(tag, batch)
-                kind = disturb(cluster, sender, calls)
-                kinds[kind] = kinds.get(kind, 0) + 1
-                cluster.wait_ready()
-                rounds += 1
-                more, wrong = verify(cluster)
-                compared += more
-                if wrong:
-                    print(f"after round {rounds} ({kind}):", *wrong, sep="\n")
-                    show_differences(cluster)
-                    return 1
-            snapshots = sum(node.log().count("receives a snapshot") for node in cluster.servers)
-        finally:
-            if options.first:
-                cluster.servers[0].kill()  # The shutdown of an earlier release is not under test.
-    print(f"rounds {rounds} {kinds}, calls {sent}, done {done}, snapshots {snapshots},"
+            more, wrong = verify(cluster)
+            compared += more
+            if wrong:
+                print(f"after round {number} ({kind}):", *wrong, sep="\n")
+                show_differences(cluster)
+                return 1
+        snapshots = sum(node.log().count("receives a snapshot") for node in cluster.servers)
+    print(f"rounds {dict(kinds)}, calls {sent}, done {done}, snapshots {snapshots},"
           f" partitions compared {compared}, differing 0")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""tests/run diff-test --replication: compares a master under random traffic with its replica, across faults.
+"""The campaign's check `replication`: compares a master under random traffic with its replica, across faults.
 
 A full synchronisation would repair a difference. Faults that may cause one therefore start right after a comparison.
 The other faults strike while commands are in flight, and a full synchronisation after them is a failure.
@@ -6,7 +6,6 @@ The other faults strike while commands are in flight, and a full synchronisation
 The seed replays the calls and the faults, but not their timing.
 """
 
-import argparse
 import collections
 import contextlib
 import pathlib
@@ -19,9 +18,10 @@ from collections.abc import Callable
 from typing import Any
 
 from loomtools import dataset, resp, server
+from loomtools.campaign.run import SKIPPED, Run
 from loomtools.deployment import Deployment
 from loomtools.link import Link
-from loomtools.reference import series
+from loomtools.reference import is_comparable, series
 from loomtools.wait import wait_until
 from replication_traffic import Traffic
 from replies import Reference, allow_for
@@ -35,7 +35,7 @@ SETTINGS = ["--bind", "127.0.0.1", "--enable-debug-command", "yes", "--save", ""
             "--repl-ping-replica-period", "1"]
 APPLY_ERROR = re.compile(r"^.*(?:== CRITICAL ==|cannot apply|Protocol error).*$", re.MULTILINE)
 COMPARISONS_PER_ROUND = 12
-MARKER = "diff-test:marker"
+MARKER = "campaign:marker"
 
 
 class Failure(Exception):
@@ -194,28 +194,20 @@ class Faults:
 
 
 class Campaign:
-    def __init__(self, options: argparse.Namespace, master: server.Server, replica: server.Server, link: Link) -> None:
-        self.options = options
-        master_is_ours, replica_is_ours = (node.command[0] != options.reference for node in (master, replica))
-        reference = replica if options.replication == "master" else master
+    def __init__(self, run: Run, master: server.Server, replica: server.Server, link: Link) -> None:
+        self.seed = run.seed
+        master_is_ours = run.shape.role == "master"
+        reference = replica if master_is_ours else master
         with contextlib.closing(Connection(reference.port, 3)) as client:
-            self.traffic = Traffic(master.port, read_commands(client), options.commands, master_is_ours)
+            self.traffic = Traffic(master.port, read_commands(client), run.options.commands, master_is_ours)
         self.checker = Checker(master, replica, self.traffic, deliveries=master_is_ours)
-        self.faults = Faults(master, replica, link, self.traffic, replica_has_log=replica_is_ours)
+        self.faults = Faults(master, replica, link, self.traffic, replica_has_log=not master_is_ours)
         self.injected = collections.Counter()
         self.stage = "the first synchronisation"
 
-    def run(self) -> None:
-        self.checker.compare(allows_full=True)
-        deadline = time.monotonic() + self.options.seconds
-        rounds = 0
-        while rounds < self.options.rounds if self.options.rounds else time.monotonic() < deadline:
-            self.round(self.options.first_round + rounds)
-            rounds += 1
-
     def round(self, number: int) -> None:
         self.stage = f"round {number}"
-        self.traffic.seed(f"{self.options.seed}/{number}")
+        self.traffic.seed(f"{self.seed}/{number}")
         for _ in range(COMPARISONS_PER_ROUND):
             self.traffic.run()
             self.traffic.run()
@@ -232,31 +224,40 @@ class Campaign:
         """Each cycle of rounds has every fault once, in its own order."""
         faults = self.faults.all()
         cycle, index = divmod(number, len(faults))
-        random.Random(f"{self.options.seed}/{cycle}").shuffle(faults)
+        random.Random(f"{self.seed}/{cycle}").shuffle(faults)
         return faults[index]
 
     def summary(self) -> str:
         faults = ", ".join(f"{name} {count}" for name, count in sorted(self.injected.items()))
         counts = self.checker.synchronisations
-        return (f"seed {self.options.seed}, commands {self.traffic.sent}, comparisons {self.checker.comparisons},"
+        return (f"seed {self.seed}, commands {self.traffic.sent}, comparisons {self.checker.comparisons},"
                 f" full synchronisations {counts['full']}, partial {counts['partial']},"
                 f" keys dropped for -0 {self.checker.signed_zeros}, faults {self.injected.total()} ({faults})")
 
 
-def main(options: argparse.Namespace) -> int:
-    print(f"seed {options.seed}", flush=True)
-    if version := series(options.reference):
+def check(run: Run) -> int:
+    # tests/system/interop replicates with the servers of REDIS_PEERS.
+    program = run.options.reference or "redis-server"
+    if not run.options.reference and not is_comparable(program):
+        return SKIPPED
+    if version := series(program):
         allow_for(version[1:])
-    with Deployment(options.reference, SETTINGS, nodes=0, spare=2) as fleet, Link(fleet.first_port) as link:
+    run.force_features()
+    with Deployment(program, SETTINGS, nodes=0, spare=2) as fleet, Link(fleet.first_port) as link:
         for number, role in enumerate(("master", "replica")):
             more = ["--replicaof", "127.0.0.1", str(link.port)] if role == "replica" else []
-            node = fleet.make(number, *more, program=options.binary if role == options.replication else "")
+            if role == run.shape.role:
+                node = fleet.make(number, *more, *run.settings, program=run.binary)
+            else:
+                node = fleet.make(number, *more)
             node.name = role
             node.start().wait_ready()
         master, replica = fleet.servers
-        campaign = Campaign(options, master, replica, link)
+        campaign = Campaign(run, master, replica, link)
         try:
-            campaign.run()
+            campaign.checker.compare(allows_full=True)
+            for number in run.rounds(len(campaign.faults.all())):
+                campaign.round(number)
         except (Failure, Lost, OSError, resp.ReplyError) as failure:
             for node in fleet.servers:
                 print(f"the end of the {node.name}'s log:", *node.tail().splitlines()[-8:], sep="\n    ")

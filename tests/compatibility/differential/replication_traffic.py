@@ -1,4 +1,4 @@
-"""The traffic on the master in tests/run diff-test --replication."""
+"""The traffic on the master in tests/run campaign check=replication."""
 
 import contextlib
 import fnmatch
@@ -96,7 +96,7 @@ class Traffic:
         if chance < 0.06:
             return [self.one_of(UNPREDICTABLE)]
         if chance < 0.12:  # No other call overwrites this key, so a lost or repeated part of the stream stays visible.
-            return [Step(["INCR", "diff-test:count"])]
+            return [Step(["INCR", "campaign:count"])]
         return list(self.calls.steps())
 
     def about(self, word: str) -> list[str]:

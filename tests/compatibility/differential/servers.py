@@ -44,8 +44,8 @@ class Server:
 
 
 @contextlib.contextmanager
-def running(program: str, *arguments: str, port: int | None = None) -> Iterator[Server]:
-    with Deployment(program, ["--appendonly", "no", "--save", "", *arguments], port=port) as fleet:
+def running(program: str, *arguments: str) -> Iterator[Server]:
+    with Deployment(program, ["--appendonly", "no", "--save", "", *arguments]) as fleet:
         yield Server(*fleet.ports, fleet=fleet)
 
 

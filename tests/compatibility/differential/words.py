@@ -2,7 +2,7 @@
 
 import random
 
-import diff_test
+import patterns
 
 # Keys that usually hold the type that a command group expects. Any command may get any of them.
 POOLS = {
@@ -60,7 +60,7 @@ class Key(str):
     """A word that names a key. Cluster tests prefix it with a hash tag."""
 
 
-class Words(diff_test.Generator):
+class Words(patterns.Generator):
     def __init__(self, seed):
         super().__init__(seed)
         self.random = random.Random(seed)

@@ -30,7 +30,7 @@ class Refused(Exception):
 
 def skip_without_helm() -> None:
     if shutil.which("helm") is None:
-        print("skipped: there is no helm; tests/run test-programs installs it")
+        print("skipped: there is no helm; tests/run install test-programs installs it")
         sys.exit(77)
 
 

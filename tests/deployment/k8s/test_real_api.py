@@ -3,7 +3,7 @@
   test_real_api.py SERVER [unittest's arguments]
 
 There is no kubelet: the pods are local processes, and this test reports their state. It needs etcd, and the programs of
-`tests/run test-programs --kubernetes` on PATH.
+`tests/run install test-programs --kubernetes` on PATH.
 """
 
 import json

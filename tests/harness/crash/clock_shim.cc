@@ -1,4 +1,4 @@
-// Shifts a node's clocks. tests/run crash-test and integration tests preload it.
+// Shifts a node's clocks. tests/run campaign and integration tests preload it.
 //
 // The file LOOM_CRASH_CLOCK holds two int64 values in nanoseconds: the wall clock's offset, and the
 // time spent suspended. It is mapped, so changes apply at once. CLOCK_BOOTTIME counts suspended

@@ -1,4 +1,4 @@
-// crash_client: the load and the checks behind tests/run crash-test and the failover
+// crash_client: the load and the checks behind tests/run campaign and the failover
 // benchmarks.
 //
 // Reads commands from standard input and answers each with one line of JSON:

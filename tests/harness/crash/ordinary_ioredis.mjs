@@ -1,4 +1,4 @@
-// npm's ioredis as a load of tests/run crash-test: counters and lists, with the library's own retries.
+// npm's ioredis as a load of tests/run campaign: counters and lists, with the library's own retries.
 //
 //   node ordinary_ioredis.mjs HOST:PORT,HOST:PORT... SEED FOLDER-OF-NODE_MODULES
 //

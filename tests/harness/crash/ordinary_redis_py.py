@@ -1,5 +1,4 @@
-#!/usr/bin/python3
-"""python3-redis as a load of tests/run crash-test: counters and lists, with the library's own retries.
+"""python3-redis as a load of tests/run campaign: counters and lists, with the library's own retries.
 
   ordinary_redis_py.py HOST:PORT,HOST:PORT... SEED
 

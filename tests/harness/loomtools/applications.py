@@ -40,9 +40,10 @@ def install_for(files: Iterable[str]) -> None:
 
 
 def install_reference() -> str:
-    """Returns the program of REFERENCE: from REDIS_PEERS, or else from tests/run redis-peers."""
+    """Returns the program of REFERENCE: from REDIS_PEERS, or else from tests/run install redis-peers."""
     if REFERENCE not in peers.installed():
-        os.environ["REDIS_PEERS"] = subprocess.check_output([f"{ROOT}/tests/run", "redis-peers"], text=True).strip()
+        os.environ["REDIS_PEERS"] = subprocess.check_output([f"{ROOT}/tests/run", "install", "redis-peers"],
+                                                            text=True).strip()
     return peers.installed()[REFERENCE]
 
 

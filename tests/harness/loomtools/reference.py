@@ -19,7 +19,7 @@ def series(program: str) -> Series | None:
 
 
 def find(wanted: Series) -> str | None:
-    """The server of that series in REDIS_PEERS (see tests/run redis-peers), or on the PATH."""
+    """The server of that series in REDIS_PEERS (see tests/run install redis-peers), or on the PATH."""
     programs = [*filter(None, os.environ.get("REDIS_PEERS", "").split(":")), "redis-server", "valkey-server"]
     return next((program for program in programs if series(program) == wanted), None)
 

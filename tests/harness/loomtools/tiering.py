@@ -15,9 +15,14 @@ FORCE = ("DEBUG", "TIERING", "FORCE")
 FORCE_SECONDS = 120
 
 
+def force_everywhere(features: Sequence[str]) -> None:
+    """Forces them in the servers that this process starts from now on."""
+    os.environ.update(("LOOM_" + name, "force") for name in features)
+
+
 def forced_features(program: str) -> list[str]:
-    return [name for name in ("COMPRESSION", "TIERING")
-            if os.environ.get("LOOM_" + name) == "force" and os.path.basename(program).startswith("loomcache")]
+    is_peer = os.path.basename(program).startswith(("redis", "valkey"))
+    return [name for name in ("COMPRESSION", "TIERING") if os.environ.get("LOOM_" + name) == "force" and not is_peer]
 
 
 def environment_for(features: Sequence[str]) -> dict[str, str]:

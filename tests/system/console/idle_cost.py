@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """Measures what an open console costs three idle nodes together, in percent of one core.
 
-  tests/system/console/idle_cost.py PROGRAM [SECONDS]    SECONDS for each page; 60 by default
+  tests/run tests/system/console/idle_cost.py PROGRAM [SECONDS]    SECONDS for each page; 60 by default
 """
 
 import sys

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The console in Chromium, against three nodes and a single server."""
 
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """What the console shows of the stored data: every type, JSON documents, indexes and tags."""
 
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """The console's files and its request for commands, without a browser."""
 
 import http.client

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Debian's python3-redis against a running server: client_redis_py.py standalone|cluster PORT"""
 
 import sys

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Checks that INFO has every field of redis-server 7.0, with the same type and a correct value."""
 
 import argparse

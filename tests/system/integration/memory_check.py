@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Checks that no node of a cluster ever takes more than maxmemory plus 128 MB, and prints the figures.
 
 Each case starts three nodes and writes new keys with values that do not compress, so eviction keeps the data at

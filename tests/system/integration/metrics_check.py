@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Validates /metrics of a real server with python3-prometheus-client's parser, with the rules of the text format
 (0.0.4) that the parser does not enforce, and with promtool's linter if it is installed.
 

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Many clients in one event loop iteration, with and without io_uring. Takes the program, then unittest's arguments."""
 
 import contextlib

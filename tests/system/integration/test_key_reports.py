@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """CACHE.REPORT, HOTKEYS and their metrics on real servers. Takes the program, then unittest's arguments."""
 
 import contextlib

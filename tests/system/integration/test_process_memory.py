@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """maxmemory-process, activedefrag and `profile cache` in real processes. Takes the program, then unittest's options."""
 
 import contextlib

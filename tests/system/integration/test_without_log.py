@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Restarts of a cluster with `appendonly no`. Takes the program, then unittest's arguments."""
 
 import sys

@@ -1,4 +1,4 @@
-"""The servers of earlier releases. tests/run build-released builds them."""
+"""The servers of earlier releases. tests/run install released builds them."""
 
 import os
 from typing import Any

@@ -210,7 +210,7 @@ class Json(Searching):
         self.assertEqual(node.call("JSON.NUMINCRBY", "copy", "[0]" * 128, 1), b"1")
 
 
-@unittest.skipUnless(OLDEST or RELEASED, "export RELEASED_SERVER=$(tests/run build-released)")
+@unittest.skipUnless(OLDEST or RELEASED, "export RELEASED_SERVER=$(tests/run install released)")
 class BesideReleases(Searching):
     def test_the_log_and_checkpoint_keep_their_meaning(self) -> None:
         deepest = nested(128 if OLDEST else 127)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Long commands and huge values cause no election, and other clients only wait. Timeouts have their defaults.
 
 Usage: test_busy.py PROGRAM [--full] [unittest's arguments]

@@ -1,6 +1,6 @@
 """Clusters that mix this version with the last release, which RELEASED_SERVER names.
 
-tests/run crash-test --upgrade checks the same upgrade under load.
+tests/run campaign check=faults upgrade=yes checks the same upgrade under load.
 """
 
 import sys
@@ -122,6 +122,6 @@ class Upgrade(ThreeNodes):
 
 if __name__ == "__main__":
     if not RELEASED:
-        print("skipped: export RELEASED_SERVER=$(tests/run build-released)")
+        print("skipped: export RELEASED_SERVER=$(tests/run install released)")
         sys.exit(SKIPPED)
     main()

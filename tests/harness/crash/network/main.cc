@@ -1,4 +1,4 @@
-// crash_network: the network between the nodes of tests/run crash-test.
+// crash_network: the network between the nodes of tests/run campaign.
 //
 //   crash_network SEED ADDRESS=NAMESPACE ...
 //

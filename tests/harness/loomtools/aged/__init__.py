@@ -1,1 +1,1 @@
-"""Servers that have been full for a while, and work of all sizes for them. See docs/development/aged-servers.md."""
+"""Servers that have been full for a while, and work of all sizes for them. See docs/development/campaign.md."""

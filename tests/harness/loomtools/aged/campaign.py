@@ -1,11 +1,17 @@
-"""Runs numbered cases on one aged deployment, and replaces the deployment when a case has broken it."""
+"""The campaign's check `work`: gives full servers work of all sizes, and compares them with a Redis that is as full.
 
-import argparse
+An error that Redis does not give, a kill, a closed connection and a partial transaction or script are faults. Each
+round is one case. A deployment that a case has broken is replaced.
+"""
+
 import collections
 import random
+import resource
 import time
 
-from .. import resp
+from .. import own_network, reference, resp
+from ..campaign.run import Run
+from ..deployment import STEADY
 from ..process import WrongExit
 from .crowds import Crowd
 from .growth import Growth
@@ -22,48 +28,61 @@ FAILURES = (OSError, RuntimeError, WrongExit, resp.ReplyError)
 
 
 class Campaign:
-    def __init__(self, options: argparse.Namespace, role: str, redis: FullRedis) -> None:
-        self.options, self.role, self.redis = options, role, redis
+    def __init__(self, run: Run, redis: FullRedis) -> None:
+        self.run, self.options, self.role, self.redis = run, run.options, run.aged_role(), redis
         self.counts: collections.Counter[str] = collections.Counter()
-        self.waiting = collections.deque(number for number in options.case or range(options.cases)
-                                         if CYCLE[number % len(CYCLE)].__name__.lower() in options.work)
-        self.doing = self.replay = ""
+        self.waiting = run.rounds(max(map(CYCLE.index, CYCLE)) + 1)
+        self.doing = ""
 
     def draw(self, number: int) -> Work:
-        chance = random.Random(f"{self.options.seed}/{number}")
+        chance = random.Random(f"{self.run.seed}/{number}")
         return CYCLE[number % len(CYCLE)](chance, self.options.limit_mb * MB, ROLES[self.role])
 
     def report(self, what: object) -> None:
         self.counts["faults"] += 1
-        options = self.options
-        follower = " --follower" if options.follower else ""
-        print(f"FAULT {self.doing}: {' '.join(str(what).split())[:400]} [--roles {self.role} --nodes {options.nodes}"
-              f"{follower} --limit-mb {options.limit_mb} --seed {options.seed} {self.replay}]", flush=True)
+        print(f"FAULT {self.doing}: {' '.join(str(what).split())[:400]}", flush=True)
 
-    def run(self) -> None:
+    def must_stop(self) -> bool:
+        return bool(self.options.stop_at_finding and self.counts["faults"])
+
+    def deployment(self) -> Aged:
+        run, shape = self.run, self.run.shape
+        if shape.view == "single":
+            return Aged(run.binary, run.settings, role=self.role, limit_mb=self.options.limit_mb)
+        return Aged(run.binary, [*STEADY, *run.settings], role=self.role, limit_mb=self.options.limit_mb,
+                    view=shape.view, nodes=shape.nodes, partitions=shape.partitions)
+
+    def play(self) -> None:
         """Ends early if a deployment fails before its first case."""
-        while True:
-            before = len(self.waiting)
-            self.doing, self.replay = "ageing", "--cases 0"
+        is_done = False
+        while not is_done:
+            before = self.counts["cases"]
+            self.doing = "ageing"
             try:
-                with Aged.of_nodes(self.options.nodes, self.options.binary, self.options.settings, role=self.role,
-                                   limit_mb=self.options.limit_mb) as fleet:
-                    self._use(fleet)
+                with self.deployment() as fleet:
+                    is_done = self._use(fleet)
+                    self._start_from_log(fleet)
             except FAILURES as error:
                 self.report(error)
-            if len(self.waiting) in (0, before):
-                return
+            is_done = is_done or self.counts["cases"] == before or self.must_stop()
 
-    def _use(self, fleet: Aged) -> None:
+    def _use(self, fleet: Aged) -> bool:
+        """Returns False if a case has broken the deployment."""
         if not fleet.is_enforced:
             print("No control group is available, so the limit is only a setting.")
         try:
             self._report_refusals(fleet)
-            while self.waiting:
-                self._run_case(fleet, self.waiting.popleft())
+            for number in self.waiting:
+                self._run_case(fleet, number)
+                if self.must_stop():
+                    break
         except FAILURES as error:
             self.report("; ".join([*fleet.deaths(), str(error)]))
             self._report_refusals(fleet)
+            return False
+        return True
+
+    def _start_from_log(self, fleet: Aged) -> None:
         for node in fleet.servers:
             node.kill()
         if not fleet.may_evict:
@@ -79,9 +98,9 @@ class Campaign:
 
     def _run_case(self, fleet: Aged, number: int) -> None:
         work, began, timeout = self.draw(number), time.monotonic(), self.options.timeout
-        self.doing, self.replay = str(work), f"--case {number}"
+        self.doing = f"round {number}, {work}"
         self.counts["cases"] += 1
-        nodes = fleet.replicas() if self.options.follower else fleet.servers
+        nodes = fleet.replicas() if self.run.shape.follower else fleet.servers
         port, note = nodes[number % len(nodes)].port, ""
         self.redis.servers[0].call("FLUSHDB")
         self.redis.top_up()
@@ -100,5 +119,16 @@ class Campaign:
         if deaths := fleet.deaths():
             raise RuntimeError("; ".join(deaths))
         self._report_refusals(fleet)
-        if self.options.verbose:
-            print(f"case {number}, {time.monotonic() - began:.1f} s: {work}{note}", flush=True)
+        print(f"round {number}, {time.monotonic() - began:.1f} s: {work}{note}", flush=True)
+
+
+def check(run: Run) -> int:
+    own_network.enter()
+    _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    run.force_features(with_tiering=False)
+    with FullRedis(run.options.reference or reference.choose(), run.options.limit_mb) as redis:
+        campaign = Campaign(run, redis)
+        campaign.play()
+    print(", ".join(f"{campaign.counts[name]} {name}" for name in ("cases", "inconclusive", "faults")))
+    return 1 if campaign.counts["faults"] else 0

@@ -11,7 +11,7 @@ from typing import Any
 
 from .. import real_redis, resp
 from ..container import container
-from ..deployment import START_SECONDS, STEADY, Deployment
+from ..deployment import START_SECONDS, Deployment
 from ..wait import wait_until
 from .values import KEY_BYTES, MB, Command, Value, any_magnitude
 
@@ -126,12 +126,6 @@ class Aged(Filled):
         super().__init__(program, [*(["--tiering", "yes"] if self.role.is_tiered else []), *arguments],
                          int(self.limit_bytes * self.role.filler_share), profile="cache" if self.may_evict else "",
                          **shape)
-
-    @classmethod
-    def of_nodes(cls, nodes: int, program: str, arguments: Sequence[str], **options: Any) -> "Aged":
-        if nodes == 1:
-            return cls(program, arguments, **options)
-        return cls(program, [*STEADY, *arguments], view="one-redis", nodes=nodes, **options)
 
     def start(self) -> None:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The control groups must be removed.

@@ -1,4 +1,4 @@
-"""The servers that LoomCache is compared with: redis-server, and those in REDIS_PEERS (tests/run redis-peers)."""
+"""The servers that LoomCache is compared with: redis-server, and those in REDIS_PEERS (see tests/run install)."""
 
 import os
 import re
@@ -30,7 +30,7 @@ def chosen(pattern: str | None) -> dict[str, str]:
         return dict([programs.popitem()])
     if found := {name: program for name, program in programs.items() if re.search(pattern, name, re.IGNORECASE)}:
         return found
-    raise RuntimeError(f"--peer matches none of {', '.join(programs)}; tests/run redis-peers installs more")
+    raise RuntimeError(f"--peer matches none of {', '.join(programs)}; tests/run install redis-peers installs more")
 
 
 def wait_in_step(fleet: Fleet, replicas: int) -> None:

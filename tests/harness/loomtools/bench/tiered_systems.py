@@ -117,7 +117,7 @@ def peers_in_memory(options: argparse.Namespace, create: Callable[..., Deploymen
     names = {name: program for name, program in peers.installed().items()
              if re.search(options.peer or "valkey", name, re.IGNORECASE)}
     if not names and _is_wanted(options, "Valkey"):
-        skip("Valkey", "it is not in REDIS_PEERS; see tests/run redis-peers")
+        skip("Valkey", "it is not in REDIS_PEERS; see tests/run install redis-peers")
     return [System(name, functools.partial(create, program=program)) for name, program in names.items()]
 
 

@@ -1,4 +1,4 @@
-"""Runs applications that were written for one Redis against Redis, and against three nodes that are killed.
+"""Runs applications for one Redis against Redis, and against three nodes that are killed.
 
   tests/run applications [NAME...]                    as one Redis on one partition
   tests/run applications --partitions 16 [NAME...]    as one Redis on 16 partitions, where every node is a leader

@@ -1,7 +1,7 @@
 """Runs a command under control groups of version 2, in QEMU with Debian's kernel. Exits as the command does.
 
-  tests/run cgroup-v2 tests/run aged-test --roles cache --cases 10
-  tests/run cgroup-v2 --cpus 2 tests/run diff-test --aged tiered-store --rounds 15
+  tests/run cgroup-v2 tests/run campaign --plain check=work aged=cache --rounds 10 --timeout 600
+  tests/run cgroup-v2 --cpus 2 tests/run campaign --plain check=replies aged=store tiering=yes --rounds 15
 
 It needs Debian on x86-64 with qemu-system-x86, busybox-static and e2fsprogs, and downloads the kernel to build/kernel.
 The guest reads this machine's files, and writes only to its own disk at TMPDIR. Its only network is loopback.

@@ -1,5 +1,6 @@
-"""Runs README's two commands on the last commit in a fresh debootstrap root of each supported distribution,
-then builds, installs, upgrades and purges the package there. Needs root, and about 25 minutes a suite.
+"""Tries README's commands and the package in a fresh root of each supported distribution.
+
+It takes the last commit. The package is built, installed, upgraded and purged. Needs root.
 
 A suite comes from a mirror that this machine's apt uses, or from --mirror. If none serves it, it is skipped,
 or fails if it was named. Logs, and the root of a suite that failed, stay in build/distributions.

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Throws made-up bytes at what reads bytes from outside: clients' commands, RESTORE's payloads, other
-# nodes' frames, the log on disk, RDB and append-only files. Needs clang (tools/setup --check).
+# Fuzzes the code that reads bytes from outside.
+#
+# That is clients' commands, RESTORE's payloads, other nodes' frames, the log on disk, RDB and
+# append-only files. Needs clang (tools/setup --check).
 #
 #   tests/run fuzz                 each target of tests/fuzz for a minute, with a fresh seed
 #     --target NAME            only this one; may be given several times

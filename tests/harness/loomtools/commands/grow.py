@@ -1,21 +1,29 @@
-"""Grows a single server to 3 nodes, then to 6, and shrinks it to 3, under clients that know no cluster.
+"""Grows a single server into a cluster, and checks that nothing is lost.
 
-The clients run counters, lists, transactions, scripts and a blocked consumer against the first node, and check each
-acknowledged write. Fails on any error outside the one restart, on a lost or doubled write, and on uneven memory.
+The server grows to 3 nodes, then to 6, and shrinks to 3. Clients that know no cluster run counters, lists,
+transactions, scripts and a blocked consumer against the first node, and check each acknowledged write. Fails on any
+error outside the one restart, on a lost or doubled write, and on uneven memory.
+
+With --caches, a cache grows from one node to three while it splits, again and again. Fails if that gets stuck or loses
+a key. The data is kept beside the program, because a file system in memory hides the races with slow syncs.
 """
 
 import argparse
+import os
 import sys
+import tempfile
 import time
 from collections.abc import Callable
 
-from loomtools import growing, resp, server
+from loomtools import growing, own_network, resp, server
 from loomtools.wait import wait_until
 
 VALUE_BYTES = 1000
 BATCH = 100
 PARTITIONS_MIN = 12
 UNEVEN_MAX = 0.15
+CACHE_KEYS = [f"key:{number}".encode() for number in range(2000)]
+STUCK_SECONDS = 180
 
 
 def value_of(key: int) -> bytes:
@@ -115,15 +123,52 @@ class Run:
             print(fault)
 
 
+def has_grown(nodes: growing.Nodes) -> bool:
+    status = growing.fields(nodes.servers[0], "CLUSTER", "REBALANCE", "STATUS")
+    return status.get("partitions") == str(PARTITIONS_MIN) and growing.is_at_rest(nodes.servers)
+
+
+def grow_cache(program: str, directory: str) -> None:
+    with growing.Nodes(program, ["--profile", "cache", "--maxmemory-process", "300mb"], directory) as nodes:
+        nodes.keep = True
+        first = nodes.make(0, "--cluster-allow-join", "yes").start()
+        nodes.wait_at_rest()
+        first.wait_ready().call("MSET", *(word for key in CACHE_KEYS for word in (key, key * 100)))
+        for number in (1, 2):
+            nodes.joiner(number).start()
+        # Three nodes that show one Redis do not split by themselves.
+        wait_until(lambda: int(growing.fields(first, "CLUSTER", "STATUS").get("cluster_known_nodes", 1)) > 1,
+                   STUCK_SECONDS, "a node joins")
+        wait_until(lambda: first.answers("CLUSTER", "PARTITIONS", PARTITIONS_MIN) == "OK", STUCK_SECONDS,
+                   "the split begins")
+        wait_until(lambda: has_grown(nodes), STUCK_SECONDS, f"the cache in {directory} has grown")
+        with resp.Connection(nodes.servers[-1].port, timeout=60) as client:
+            values = client.call("MGET", *CACHE_KEYS)
+        assert values == [key * 100 for key in CACHE_KEYS], f"keys are lost in {directory}"
+        nodes.keep = False
+
+
+def grow_caches(program: str, times: int) -> None:
+    own_network.enter()
+    for number in range(times):
+        began = time.monotonic()
+        grow_cache(program, tempfile.mkdtemp(prefix="grow-caches-", dir=os.path.dirname(program)))
+        print(f"growth {number + 1} took {time.monotonic() - began:.1f} s", flush=True)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--preset", default="release")
     parser.add_argument("--server", help="the program, instead of the preset's")
     parser.add_argument("--megabytes", type=int, default=200, help="of data before the first step")
+    parser.add_argument("--caches", type=int, metavar="TIMES", help="grow so many caches instead")
     parser.add_argument("--keep", action="store_true", help="keep data and logs")
     parser.add_argument("settings", nargs="*", help="for all nodes, after --")
     options = parser.parse_args()
     program = options.server or server.loomcache_path(options.preset)
+    if options.caches:
+        grow_caches(os.path.abspath(program), options.caches)
+        return 0
     settings = ["--wal-segment-size", "8mb", *options.settings]
     with growing.Nodes(program, settings) as nodes:
         nodes.keep = options.keep

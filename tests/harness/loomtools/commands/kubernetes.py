@@ -1,4 +1,4 @@
-"""Builds the image, starts a real Kubernetes, and follows the manual's procedures there while clients write.
+"""Builds the image, and follows the manual's procedures on a real Kubernetes while clients write.
 
   tests/run kubernetes                                       all scenarios
   tests/run kubernetes --programs build/release 'rollback-*' some, with programs that are already compiled
@@ -86,7 +86,7 @@ def make_images(options: argparse.Namespace) -> None:
     images.export(PAUSE_IMAGE, DISK / "pause.tar")
     make_image("tested", options.source, options.programs)
     if fnmatch.filter(options.names, "upgrade-*"):
-        (commit,) = re.findall(r"last_release=(\w+)", Path(__file__).with_name("build_released.sh").read_text())
+        (commit,) = re.findall(r"last_release=(\w+)", Path(__file__).with_name("install.sh").read_text())
         RELEASED.mkdir()
         files = subprocess.check_output(["git", "-C", ROOT, "archive", commit])
         subprocess.run(["tar", "--extract", "--directory", RELEASED], input=files, check=True)
@@ -103,7 +103,7 @@ def prepare_and_enter(options: argparse.Namespace) -> int:
     except BlockingIOError:
         sys.exit(f"another run uses {WORK}")
     subprocess.run([ROOT / "tools/setup", "--kubernetes"], check=True)
-    programs = subprocess.check_output([ROOT / "tests/run", "test-programs", "--kubernetes"], text=True).strip()
+    programs = subprocess.check_output([ROOT / "tests/run", "install", "kubernetes"], text=True).strip()
     for folder in (LOGS, DISK):
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir()
@@ -111,7 +111,8 @@ def prepare_and_enter(options: argparse.Namespace) -> int:
         make_images(options)
         # Without the user's environment, no program finds a proxy or another cluster.
         return isolation.run_inside([sys.executable, *sys.argv], {
-            "PATH": f"{programs}:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(STATE), "KUBECONFIG": str(KUBECONFIG)})
+            "PATH": f"{programs}:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(STATE), "KUBECONFIG": str(KUBECONFIG),
+            "PYTHONPATH": os.environ["PYTHONPATH"]})
     finally:
         shutil.rmtree(DISK)
 

@@ -5,7 +5,6 @@
   tests/run mutate --list          their names and what they break
   tests/run mutate --check         only that each can still be applied
     --seconds N                of processor time to search at most (default 120)
-    --share K/N                every Nth mutation, from the Kth on
     --jobs J                   simulations at a time, and compilers (default: the processors)
     --directory DIR            where the copy is made and kept; else it is temporary
     --preset NAME              build preset (default release)
@@ -31,7 +30,6 @@ import tempfile
 import threading
 import tomllib
 
-from loomtools.shares import share
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../.."))
 TABLE = os.path.join(ROOT, "tests/simulation/mutations", "mutations.toml")
@@ -286,12 +284,11 @@ def main():
     parser.add_argument("--directory")
     parser.add_argument("--preset", default="release")
     parser.add_argument("--fault")
-    parser.add_argument("--share", type=share, default="1/1")
     options = parser.parse_args()
 
     mutations = all_mutations = read_table()
     if options.list:
-        for mutation in mutations[options.share]:
+        for mutation in mutations:
             print(f"{mutation['name']:44} {mutation['breaks']}")
         return 0
     if options.check:
@@ -303,7 +300,7 @@ def main():
         if unknown:
             sys.exit(f"no such mutation: {', '.join(unknown)}")
         mutations = [known[name] for name in options.names]
-    results = run(all_mutations, mutations[options.share], options)
+    results = run(all_mutations, mutations, options)
     return 0 if all((find is not None) == (mutation["name"] != "none")
                     for mutation, find in results) else 1
 

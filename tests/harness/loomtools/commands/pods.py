@@ -1,4 +1,6 @@
-"""Nodes as pods of a StatefulSet: network namespaces that come and go with new addresses, volumes that stay,
+"""Runs nodes like the pods of a StatefulSet, with changing addresses and DNS.
+
+There are network namespaces that come and go with new addresses, volumes that stay,
 and a DNS server (dnsmasq) with the SRV records of their headless service.
 
   tests/run pods form --times 20     from nothing, in every start order and at random: time until all is whole

@@ -47,6 +47,7 @@ LEFT_OUT = {
     "integration.process_memory": MEASURES_MEMORY,
     "limits.*": MEASURES_MEMORY,
     "integration.ports": "it starts no server",
+    "unit.campaign": "it starts no server",
 }
 # Cases of integration_test, as doctest's patterns.
 CASES_LEFT_OUT = {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Whole clusters in virtual time, one run a seed, with every fault there is; all is checked.
+# Runs whole clusters in virtual time, under the faults that each seed draws.
 #
 #   tests/run simulate --seed S              that run again, exactly; --verbose prints what happens
 #   tests/run simulate --minutes N           fresh seeds for so long; --seconds N, --seeds COUNT likewise

@@ -1,1 +1,1 @@
-"""The parts of tests/run crash-test: a private network, nodes, faults, load, and the report."""
+"""The parts of tests/run campaign: a private network, nodes, faults, load, and the report."""

@@ -4,39 +4,40 @@ import contextlib
 import os
 import random
 import re
-import sys
 import time
 
 from .. import resp
+from ..campaign.run import Run
 from ..crash_client import CrashClient
 from . import cluster, faults, locks, moves, ordinary, report, sandbox
 from .network import Network
 
 HEAL_SECONDS = 60
 # The longest allowed pause under a fault that should cost at most a failover. It is generous, because it only detects a
-# stalled cluster. tests/run failover measures the actual times.
+# stalled cluster. tests/run measure failover measures the actual times.
 GAP_SECONDS_MAX = 15.0
 UNLOCK_SECONDS = 15
+ROUNDS_MIN = 6
 ROUNDS_KEPT = 12  # After this many rounds their keys are rechecked and deleted, to bound the data.
 
 
 class Campaign:
-    def __init__(self, options, fleet, client, ordinary_clients, directory, reshaper=None):
-        self.options = options
+    def __init__(self, run, fleet, client, ordinary_clients, failpoints, reshaper):
+        self.shape = run.shape
         self.fleet = fleet
         self.client = client
         self.ordinary_clients = ordinary_clients
-        self.directory = directory
+        self.directory = fleet.directory
         self.reshaper = reshaper
-        self.choice = random.Random(options.seed)
-        self.scene = faults.Scene(fleet, self.choice, faults.failpoint_names(options))
+        self.choice = random.Random(run.seed)
+        self.scene = faults.Scene(fleet, self.choice, failpoints)
         self.rows = {}
         self.by_ordinary_clients = 0  # Their share of the acknowledged operations in the rows.
         self.wrong = False
 
     def round(self, number, fault, beside=None):
         """Runs one round. Returns False if the cluster did not heal, which ends the campaign."""
-        lock_watch = locks.LockWatch(self.fleet.servers if self.options.transactions else [])
+        lock_watch = locks.LockWatch(self.fleet.servers if self.shape.transactions else [])
         self.client.call("start")
         for program in self.ordinary_clients:
             program.call("start")
@@ -50,7 +51,7 @@ class Campaign:
         row = report.Row(times=1, acknowledged=load["acknowledged"], unknown=load["unknown"],
                          refused=load["refused"])
         row.operations = row.acknowledged + row.unknown + row.refused
-        if self.options.transactions:
+        if self.shape.transactions:
             problem = problem or locks.wait_for_all(self.fleet.servers, "locking", 0, UNLOCK_SECONDS)
         row.transactions.update(load["transactions"])
         row.oldest_lock = lock_watch.stop()
@@ -133,7 +134,7 @@ class Campaign:
         row.count(answers)
         self._complain("all", row.faults(), answers["samples"])
         self.rows.setdefault("(afterwards)", report.Row()).add(row)
-        rest = self.reshaper.at_rest() if self.reshaper else contextlib.nullcontext(self.options.partitions)
+        rest = self.reshaper.at_rest() if self.reshaper else contextlib.nullcontext(self.shape.partitions)
         with rest as partitions:
             self._compare_replicas(partitions)
             self.client.call("forget")
@@ -171,58 +172,62 @@ def why_replicas_differ(fleet, partitions):
         time.sleep(1)
 
 
-def schedule(options, chosen, choice):
-    """Yields the faults of each round forever, in random or listed order."""
+def upgrade_steps(run: Run) -> list[faults.Fault]:
+    """The leader dies after each node's upgrade, so also while each version has the majority."""
+    steps = [faults.BY_NAME["upgrade-node"], faults.BY_NAME["kill-leader"]] * run.shape.nodes
+    return steps[:-1] if run.shape.upgrade and not run.options.faults else []
+
+
+def schedule(run, chosen, choice):
+    """Yields the faults of each round forever. Every fault comes once before any comes twice."""
+    yield from ((fault, None) for fault in upgrade_steps(run))
     while True:
         batch = list(chosen)
-        if not options.in_order:
-            choice.shuffle(batch)  # Every fault comes once before any comes twice.
+        if not run.options.faults:
+            choice.shuffle(batch)
+            # Few shapes allow these, so a short run must not miss them.
+            batch.sort(key=lambda fault: not fault.needs & {"transactions", "moves"})
         for fault in batch:
-            beside = choice.choice(chosen) if choice.random() < options.overlap else None
-            yield fault, beside
+            yield fault, choice.choice(chosen) if choice.random() < run.options.overlap else None
 
 
-def run(options, chosen, directory, has_network):
-    """Runs the campaign and prints its report. Returns True if it found a failure."""
-    if has_network:
+def play(run: Run, chosen: list[faults.Fault], failpoints: list[str], directory: str) -> bool:
+    """Runs the rounds and prints the report. Returns True if it found a failure."""
+    options, shape, network = run.options, run.shape, None
+    if sandbox.is_inside():
         sandbox.prepare()
-    network = Network(options.nodes, options.preset, options.seed) if has_network else None
-    deadline = time.monotonic() + options.minutes * 60 if options.minutes else None
+        network = Network(shape.nodes, options.preset, run.seed)
     with contextlib.ExitStack() as stack:
-        fleet = stack.enter_context(cluster.Cluster(options, directory, network))
-        if options.transactions and (problem := locks.wait_for_all(fleet.servers, "enabled", 1, HEAL_SECONDS)):
+        fleet = stack.enter_context(cluster.Cluster(run, directory, network))
+        if shape.transactions and (problem := locks.wait_for_all(fleet.servers, "enabled", 1, HEAL_SECONDS)):
             raise TimeoutError(problem)
         # Behind a slow forwarding node, impatient clients leave more unknown outcomes than the search can decide.
-        mix = {"transactors": 8, "impatient": 0} if options.transactions else {}
-        mix["pipeline_order"] = int(options.pipeline_order)
+        mix = {"transactors": 8, "impatient": 0, "pipeline_order": 1} if shape.transactions else {}
         client = stack.enter_context(CrashClient(
-            fleet.nodes(), options.preset, partitions=options.partitions, seed=options.seed,
-            watchers=options.nodes, pace_ms=options.pace_ms, probe_ms=400, patient_ms=8000, **mix))
+            fleet.nodes(), options.preset, partitions=shape.partitions, seed=run.seed, watchers=shape.nodes,
+            pace_ms=4, probe_ms=400, patient_ms=8000, **mix))
         programs = [stack.enter_context(program) for program in ordinary.start(options, fleet)]
         reshaper = None
-        if options.moves:
-            reshaper = stack.enter_context(moves.Reshaper(fleet.servers, options.partitions, options.seed))
-        campaign = Campaign(options, fleet, client, programs, directory, reshaper)
-        try:
-            for number, (fault, beside) in enumerate(schedule(options, chosen, campaign.choice), 1):
-                if not campaign.round(number, fault, beside):
-                    break
-                is_last = number == options.rounds or (deadline and time.monotonic() > deadline)
-                if is_last or number % ROUNDS_KEPT == 0:
-                    campaign.forget()
-                if is_last:
-                    break
-        except KeyboardInterrupt:
-            print("interrupted", file=sys.stderr)
+        if shape.moves:
+            reshaper = stack.enter_context(moves.Reshaper(fleet.servers, shape.partitions, run.seed))
+        campaign = Campaign(run, fleet, client, programs, failpoints, reshaper)
+        rounds = run.rounds(len(upgrade_steps(run)) + ROUNDS_MIN)
+        for number, (fault, beside) in zip(rounds, schedule(run, chosen, campaign.choice)):
+            if number > 0 and number % ROUNDS_KEPT == 0:
+                campaign.forget()
+            if not campaign.round(number, fault, beside) or (campaign.wrong and options.stop_at_finding):
+                break
+        else:
+            campaign.forget()
         print(report.table(campaign.rows))
-        if options.transactions:
+        if shape.transactions:
             print(report.transactions(campaign.rows))
         if reshaper:
             count = reshaper.count_moves()
             print(f"moves of slots: {count}" if count else "WRONG: no slot has moved")
             campaign.wrong = campaign.wrong or count == 0
-        if options.clients:
-            print(f"of these, {campaign.by_ordinary_clients} acknowledged to {options.clients}")
-        print(f"seed {options.seed}: " + ("WRONG" if campaign.wrong else "nothing wrong"))
-        fleet.keep = campaign.wrong or options.dir is not None
+        if options.libraries:
+            print(f"of these, {campaign.by_ordinary_clients} acknowledged to {options.libraries}")
+        print(f"seed {run.seed}: " + ("WRONG" if campaign.wrong else "nothing wrong"))
+        fleet.keep = campaign.wrong or options.keep
     return campaign.wrong

@@ -1,6 +1,5 @@
 """The nodes under test: processes that can be killed or paused, and given a full disk or a shifted clock."""
 
-import argparse
 import mmap
 import os
 import pathlib
@@ -12,6 +11,7 @@ import time
 from typing import Any
 
 from .. import replicated, resp, server
+from ..campaign.run import Run
 from ..deployment import Deployment
 
 SMALL_DISK_MB = 512
@@ -111,18 +111,20 @@ class Node(server.Server):
 class Cluster(Deployment):
     """Network faults require `network`."""
 
-    def __init__(self, options: argparse.Namespace, directory: str, network: Any) -> None:
+    def __init__(self, run: Run, directory: str, network: Any) -> None:
+        options, shape = run.options, run.shape
         library = f"{server.ROOT}/build/{options.preset}/tests/libcrash_clock.so"
         self.clock = library if options.preset not in ("asan", "tsan") else None
-        program = options.program or server.loomcache_path(options.preset)
+        released = os.environ["RELEASED_SERVER"] if shape.upgrade else None
         settings = ["--protected-mode", "no", "--wal-segment-size", "1mb", "--checkpoint-wal-size", "8mb"]
-        super().__init__(options.released or program, [*settings, *options.extra], view="redis-cluster",
-                         nodes=options.nodes, partitions=options.partitions, until="settled", directory=directory,
-                         port=options.port, network=network)
+        if shape.view == "one-redis":
+            settings += ["--replication-factor", str(shape.nodes)]
+        super().__init__(released or run.binary, [*settings, *run.settings], view=shape.view, nodes=shape.nodes,
+                         partitions=shape.partitions, until="settled", directory=directory, network=network)
         self.keep = True  # Keep the files until the run is known to have passed.
         for node in self.servers:
-            if options.released:
-                node.upgraded_command = [program if word == options.released else word for word in node.command]
+            if released:
+                node.upgraded_command = [run.binary if word == released else word for word in node.command]
             if network and (options.memory_disks or node is self.servers[-1]):
                 node.shrink_disk()
 

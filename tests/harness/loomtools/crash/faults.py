@@ -4,14 +4,15 @@ The generator injects the fault and yields (description, duration in seconds). W
 takes the next step. The round repairs anything that is left.
 """
 
-import argparse
 import dataclasses
 import glob
 import os
 import random
 import re
+import subprocess
 from typing import Callable
 
+from ..campaign.run import Run
 from ..server import ROOT
 from . import disk_faults, network_faults, process_faults
 
@@ -103,48 +104,44 @@ TABLE = (
     _fault("disk-damaged", SERVES, _d.disk_damaged,
            "a bit flips in the middle of a killed node's log"),
 )
+BY_NAME = {fault.name: fault for fault in TABLE}
 
 # Why a fault is left out; None if it is not.
 _MISSING = {
     "network": "needs network namespaces",
     "clock": "needs the preloaded clock, which sanitizers do not take",
     "small disk": "needs a mount of its own",
-    "failpoints": "needs a build with failpoints: --preset debug",
-    "transactions": "needs --transactions",
-    "moves": "needs --moves",
-    "upgrade": "needs --upgrade",
+    "failpoints": "needs a server with failpoints",
+    "transactions": "needs transactions=yes and failpoints",
+    "moves": "needs moves=yes and failpoints",
+    "upgrade": "needs upgrade=yes",
 }
 
 
-def failpoint_names(options: argparse.Namespace) -> list[str]:
-    """The failpoints that the sources name, if the program has them and the load can reach them."""
+def has_failpoints(program: str) -> bool:
+    return subprocess.run([program, "--check-config"], env={**os.environ, "LOOMCACHE_FAILPOINTS": "wal.rotate=crash"},
+                          capture_output=True, check=False, timeout=120).returncode == 0
+
+
+def failpoint_names(run: Run) -> list[str]:
+    """The failpoints that the sources name, if every node has them and the load can reach them."""
     names = set()
-    if options.transactions or options.moves or options.preset in ("debug", "asan", "tsan"):
+    if not run.shape.upgrade and has_failpoints(run.binary):
         for folder in ("raft", "storage", "server"):
             for path in glob.glob(os.path.join(ROOT, folder, "**", "*.cc"), recursive=True):
                 with open(path, encoding="utf-8") as source:
                     for argument in re.findall(r"Failpoint\(([^()]*)\)", source.read()):
                         names.update(re.findall(r'"([^"]+)"', argument))
-    is_reached = {"transaction": options.transactions, "slots": options.moves}
+    is_reached = {"transaction": run.shape.transactions, "slots": run.shape.moves}
     return sorted(name for name in names if is_reached.get(name.split(".")[0], True))
 
 
-def offers(options, has_network):
-    """Returns the requirements of faults that this environment meets."""
-    found = set()
-    if has_network:
-        found |= {"network", "small disk"}
-    if options.preset not in ("asan", "tsan"):
-        found.add("clock")
-    if failpoint_names(options):
-        found.add("failpoints")
-    if options.transactions:
-        found.add("transactions")
-    if options.moves:
-        found.add("moves")
-    if options.upgrade:
-        return frozenset(found - {"failpoints", "transactions"} | {"upgrade"})  # A release has no failpoints.
-    return frozenset(found)
+def offers(run: Run, has_network: bool, failpoints: list[str]) -> frozenset[str]:
+    """Returns the requirements of faults that this run meets."""
+    is_met = {"network": has_network, "small disk": has_network, "clock": run.options.preset not in ("asan", "tsan"),
+              "failpoints": failpoints, "transactions": failpoints and run.shape.transactions,
+              "moves": failpoints and run.shape.moves, "upgrade": run.shape.upgrade}
+    return frozenset(need for need in is_met if is_met[need])
 
 
 def why_not(fault, offers, nodes):

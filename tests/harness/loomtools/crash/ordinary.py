@@ -20,4 +20,4 @@ COMMANDS = {
 def start(options, fleet):
     """Starts a program for each requested client. They accept the same commands as crash_client."""
     return [LoadProgram(COMMANDS[name](fleet.nodes(), str(options.seed)))
-            for name in options.clients.split(",") if name]
+            for name in options.libraries.split(",") if name]

@@ -76,7 +76,7 @@ def _trace(path: str = WEB07) -> str | None:
 
 
 COMMANDS = "[gs]et( unpipelined)?|m[gs]et.*|[gs]et of.*|h[gs]et|lpush.*|zincrby|xadd|multi.*|eval"
-EVICTION = f"tests/run eviction-hit-rate --trace {WEB07}"
+EVICTION = f"tests/run measure eviction --trace {WEB07}"
 
 SECTIONS = (
     Section("commands", 16, f"tools/bench commands --pin --rounds 1 --scale 0.1 {PEERS} --only '{COMMANDS}'", runs=5),
@@ -95,9 +95,9 @@ SECTIONS = (
             needs=(sandbox.why_not,)),
     Section("copies", 190, "tools/bench tiering --only 'copies|failover' --data-mb 400 --seconds 12",
             "--data-mb 20 --seconds 4 --scale 0.02", (_control_groups,)),
-    Section("search", 30, f"tests/run tests/bench/measure_search.py {SERVER} --no-vectors --count 100000",
+    Section("search", 30, f"tests/run measure search {SERVER} --no-vectors --count 100000",
             "--count 5000"),
-    Section("search-million", 160, f"tests/run tests/bench/measure_search.py {SERVER} --no-vectors --count 1000000",
+    Section("search-million", 160, f"tests/run measure search {SERVER} --no-vectors --count 1000000",
             "--count 20000"),
     Section("zipf", 460, "tools/bench tiering --only zipf --container-mb 200 --data-mb 800 --rounds 3",
             "--data-mb 40 --seconds 0.3 --rounds 1", (_control_groups, _peers_on_disk), runs=1),
@@ -109,12 +109,12 @@ SECTIONS = (
     Section("compressed-misses", 150, f"tools/bench compression --only none {PEERS} --trace {WEB07} --trace {ORM_BUSY}",
             needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY)), runs=1),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
-    Section("sentinel", 12, "tests/run sentinel-clients --failovers 1 ioredis node-redis redis-py",
+    Section("sentinel", 12, "tests/run measure sentinel-clients --failovers 1 ioredis node-redis redis-py",
             "", (_node_js,)),
     Section("any-node", 25, "tools/bench any-node --rounds 1 --scale 0.12", runs=5),
     Section("log", 12, "tools/bench log --pin --rounds 1 --scale 0.4 --only '100000 full'"),
     Section("threads", 25, "tools/bench threads --rounds 1 --scale 0.1", runs=5),
-    Section("background", 15, f"tests/run tests/bench/measure_background.py {SERVER} --count 50000", "--count 10000"),
+    Section("background", 15, f"tests/run measure background {SERVER} --count 50000", "--count 10000"),
     Section("large-value", 40, f"tests/run tests/system/limits/carry_values.py {SERVER} {ADMIN} --types hash "
             "--limit-mb 256 --value-mb 64 --pauses", "--value-mb 10", (_control_groups,)),
     Section("split", 35, "tools/bench split --rounds 1 --scale 0.2 --megabytes 100 --only strings", "--scale 0.02"),
@@ -127,10 +127,10 @@ SECTIONS = (
             "--policies allkeys-lru allkeys-lhd", "", (_trace,), runs=1),
     Section("eviction-disk", 15, f"{EVICTION} --redis '' --value-bytes 4000 --cached 2000 --equal memory "
             "--policies allkeys-lhd --tiering-max-disk 192mb", "", (_trace,), runs=1),
-    Section("miss-curve", 25, f"tests/run miss-curve {WEB07} --keys 2000 4000 8000 --points 100",
+    Section("miss-curve", 25, f"tests/run measure miss-curve {WEB07} --keys 2000 4000 8000 --points 100",
             "--keys 1000 2000", (_trace,), runs=1),
-    Section("search-vectors", 45, f"tests/run tests/bench/measure_search.py {SERVER} --count 10000", "--count 1500"),
-    Section("vector-sets", 50, f"tests/run tests/bench/measure_vectors.py {SERVER} {REDIS} --count 10000 --rounds 0 "
+    Section("search-vectors", 45, f"tests/run measure search {SERVER} --count 10000", "--count 1500"),
+    Section("vector-sets", 50, f"tests/run measure vectors {SERVER} {REDIS} --count 10000 --rounds 0 "
             "--efforts 100", "--count 1000"),
-    Section("json", 25, f"tests/run tests/bench/measure_json.py {SERVER}", ""),
+    Section("json", 25, f"tests/run measure json {SERVER}", ""),
 )

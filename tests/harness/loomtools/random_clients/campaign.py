@@ -1,15 +1,19 @@
-"""Runs servers, random clients, control connections and administrative changes, then checks the results."""
+"""The campaign's check `clients`: misbehaving connections, beside others that check every reply.
+
+They stop reading, hang up amid a command, go on after QUIT, and use every feature of a session. Meanwhile settings,
+users and databases change, and a cluster's nodes restart. All servers must exit with code 0 on SIGTERM and log no
+error. A round is one random connection.
+"""
 
 import contextlib
 import os
 import random
 import re
-import sys
 import tempfile
 import time
-from typing import NamedTuple
 
-from .. import process, resp, server
+from .. import own_network, process, resp, server
+from ..campaign.run import Run
 from ..deployment import Deployment
 from ..wait import wait_until
 from .calls import read_commands
@@ -18,21 +22,17 @@ from .client import RandomClient
 from .control import Control
 from .scene import ANSWER_SECONDS, Scene
 
-MODES = ("single", "threads", "cluster", "forward", "standalone")
+CLIENTS = 12
+CONNECTIONS_MIN = 200
 CONTROLS = 4
 LINE = re.compile(r"\d{4}-\d\d-\d\dT\S+ \d+ (\w+) ")
 GOOD_LEVELS = {"trace", "debug", "info", "warning"}
 
 
-def start(mode: str, directory: str, preset: str, arguments: list[str]) -> Deployment:
-    if mode == "standalone":
-        return Deployment(server.loomcache_path(preset), arguments, view="one-redis", partitions=1, until="settled",
-                          directory=directory)
-    if mode in ("cluster", "forward"):
-        return Deployment(server.loomcache_path(preset), arguments, partitions=6, until="settled", directory=directory,
-                          view="forwarding" if mode == "forward" else "redis-cluster")
-    threads = "4" if mode == "threads" else "1"
-    return Deployment(server.loomcache_path(preset), ["--threads", threads, *arguments], directory=directory)
+def deployment(run: Run, directory: str) -> Deployment:
+    shape = run.shape
+    return Deployment(run.binary, run.settings, view=shape.view, nodes=shape.nodes, until="settled",
+                      partitions=0 if shape.view == "single" else shape.partitions, directory=directory)
 
 
 def restart(node: server.Server, fleet: Deployment, choice: random.Random) -> None:
@@ -56,27 +56,17 @@ def ends_or_is_ok(node: server.Server) -> bool:
     return node.is_running() and node.cluster_is_ok()
 
 
-class Length(NamedTuple):
-    """A run lasts for this many random connections if that is given, and else for this time."""
-    seconds: float
-    connections: int | None
-
-
-def disturb(fleet: Deployment, scene: Scene, length: Length) -> None:
+def disturb(fleet: Deployment, scene: Scene, run: Run) -> None:
     """Disturbs the servers until the run ends or fails."""
     choice = random.Random(f"{scene.seed}/restarts")
-    deadline = time.monotonic() + length.seconds
-
-    def is_over() -> bool:
-        return scene.connections >= length.connections if length.connections else time.monotonic() >= deadline
-
-    while not is_over() and not scene.failures:
+    while not run.is_over(CONNECTIONS_MIN) and not scene.failures:
         for one in fleet.servers:
             one.check_ended()
         if scene.is_cluster:
             restart(choice.choice(fleet.servers), fleet, choice)
         else:
             time.sleep(0.1)
+        run.begun = scene.connections
 
 
 def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Control]) -> None:
@@ -113,19 +103,19 @@ def check_logs(fleet: Deployment, scene: Scene) -> None:
             scene.failures.append("\n  ".join([f"{one.name} logged:", *wrong[:40]]))
 
 
-def play(mode: str, seed: int, length: Length, clients: int, preset: str, arguments: list[str]) -> Scene:
+def play(run: Run) -> Scene:
     directory = tempfile.mkdtemp(prefix="random-clients-")
     with contextlib.ExitStack() as stack:
-        fleet = stack.enter_context(start(mode, directory, preset, arguments))
-        scene = Scene(seed, directory, fleet.ports, len(fleet.servers) > 1, mode == "forward")
+        fleet = stack.enter_context(deployment(run, directory))
+        scene = Scene(run.seed, directory, fleet.ports, fleet.view)
         commands = read_commands(fleet.servers[0].port)
         changes = Changes(scene)
         controls = [Control(number, scene) for number in range(CONTROLS)]
-        others = [RandomClient(number, scene, commands) for number in range(clients)]
+        others = [RandomClient(number, scene, commands) for number in range(CLIENTS)]
         for thread in (changes, *controls, *others):
             thread.start()
         try:
-            disturb(fleet, scene, length)
+            disturb(fleet, scene, run)
             if not scene.failures:
                 finish(fleet, scene, changes, controls)
         except (process.WrongExit, TimeoutError, RuntimeError) as error:
@@ -144,13 +134,14 @@ def play(mode: str, seed: int, length: Length, clients: int, preset: str, argume
     return scene
 
 
-def run(mode: str, seed: int, length: Length, clients: int, preset: str, arguments: list[str]) -> bool:
-    """Runs the campaign and prints its report. Returns True if it passed."""
-    scene = play(mode, seed, length, clients, preset, arguments)
-    print(f"{mode}, seed {seed}: {scene.connections} connections, {scene.commands} random commands, "
-          f"{scene.checked} answers checked, {len(scene.failures)} failures", flush=True)
+def check(run: Run) -> int:
+    own_network.enter()
+    run.force_features()
+    scene = play(run)
+    print(f"{scene.connections} connections, {scene.commands} random commands, {scene.checked} answers checked, "
+          f"{len(scene.failures)} failures")
     for failure in scene.failures:
-        print(f"WRONG ({mode}, seed {seed}): {failure}", file=sys.stderr, flush=True)
+        print(f"WRONG: {failure}")
     if scene.failures:
-        print(f"data and logs are in {scene.directory}", file=sys.stderr)
-    return not scene.failures
+        print(f"data and logs are in {scene.directory}")
+    return 1 if scene.failures else 0

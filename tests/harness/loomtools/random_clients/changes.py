@@ -123,5 +123,5 @@ class Changes(threading.Thread):
             self.call(port, "CONFIG", "UNSET", "maxclients")
 
     def forward(self, port: int) -> None:
-        view = "forwarding" if self.scene.spans else self.random.choice(("forwarding", "redis-cluster"))
+        view = self.scene.view if self.scene.spans else self.random.choice(("forwarding", "redis-cluster"))
         self.call(port, "CONFIG", "SET", "cluster-view", view)

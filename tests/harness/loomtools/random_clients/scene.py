@@ -46,12 +46,13 @@ class Wipes:
 
 
 class Scene:
-    def __init__(self, seed: int, directory: str, ports: list[int], is_cluster: bool, spans: bool) -> None:
+    def __init__(self, seed: int, directory: str, ports: list[int], view: str) -> None:
         self.seed = seed
         self.directory = directory  # Data and logs, which stay there after a failure.
         self.ports = ports
-        self.is_cluster = is_cluster
-        self.spans = spans  # Nodes mostly forward, and the keys of random calls have no hash tags.
+        self.view = view  # At the start.
+        self.is_cluster = view != "single"
+        self.spans = view in ("forwarding", "one-redis")  # The keys of random calls then have no hash tags.
         self.wipes = Wipes()
         self.clients: dict[int, list[int]] = {port: [] for port in ports}  # Client ids that may be killed.
         self.connections = 0

@@ -1,15 +1,6 @@
-#!/usr/bin/env python3
-"""Patterns for valid and invalid calls that cannot be derived from COMMAND DOCS. Add new ones here.
+"""Patterns for valid and invalid calls that cannot be derived from COMMAND DOCS. Add new ones here."""
 
-tests/run diff-test sends them to redis-server and loomcache and compares the results. This file does the same
-for two servers that are already running:
-
-    tests/compatibility/differential/diff_test.py --port-a 6379 --port-b 7001 --commands 'x*,sort'
-"""
-
-import argparse
 import random
-import sys
 
 # One pattern a line. Words in angle brackets are generated, see Generator.word; "a|b" is a choice, "?x"
 # comes in half of the calls, "+x" one to four times.
@@ -382,20 +373,3 @@ class Generator:
         if kind == "setopt":
             return choose(["nx", "xx", "get", "keepttl", "ex", "px", "exat", "persist", "5000000", "x"])
         raise ValueError(kind)
-
-
-def main():
-    """Compares two running servers. tests/run diff-test starts its own."""
-    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
-    parser.add_argument("--port-a", type=int, required=True, help="the reference")
-    parser.add_argument("--port-b", type=int, required=True)
-    parser.add_argument("--seed", type=int, default=random.randrange(1 << 31))
-    parser.add_argument("--seconds", type=float, default=30)
-    parser.add_argument("--commands", help="names with * and ?, separated by commas")
-    options = parser.parse_args()
-    import campaign  # pylint: disable=import-outside-toplevel; it imports this file.
-    sys.exit(campaign.between(options))
-
-
-if __name__ == "__main__":
-    main()

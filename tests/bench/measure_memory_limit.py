@@ -1,7 +1,7 @@
 """Runs `profile cache` in a small container under a hostile load, and prints its memory and disk use.
 
-  tests/run memory-limit                  one server, ten minutes, 512 MB
-  tests/run memory-limit --nodes 3 --settings --appendonly yes
+  tests/run measure memory-limit                  one server, ten minutes, 512 MB
+  tests/run measure memory-limit --nodes 3 --settings --appendonly yes
 
 A writer changes the size of its values every 30 seconds. Slow clients ask for much and read little. A single server has
 a Redis replica that never reads. In a cluster, the third node is killed, restarted, stopped and continued, after each

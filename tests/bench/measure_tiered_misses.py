@@ -1,9 +1,9 @@
 """Compares the misses of a cache with and without tiering, and of memcached with extstore, in equal containers.
 
-A client reads the keys of a trace (see eviction-hit-rate), and stores each one that was missing. Values have 50 bytes
-to 4 MB. Before that, each server gets five times its disk's size in other keys.
+A client reads the keys of a trace (see measure_eviction.py), and stores each one that was missing. Values have
+50 bytes to 4 MB. Before that, each server gets five times its disk's size in other keys.
 
-    tests/run tiered-misses TRACE [--limit-mb N] [--disk-mb N]
+    tests/run measure tiered-misses TRACE [--limit-mb N] [--disk-mb N]
 """
 
 import argparse

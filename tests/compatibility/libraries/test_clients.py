@@ -1,7 +1,4 @@
-"""Real client libraries against real servers: python3-redis always, ioredis and redis where npm can install them.
-
-  tests/run clients [--preset release] [--system loomcache|redis] [--node]
-"""
+"""Real client libraries against real servers: python3-redis, and with --node also ioredis and redis."""
 
 import argparse
 import os

@@ -1,8 +1,8 @@
 """Kills the master again and again while libraries with their default options write through Sentinel.
 
-  tests/run sentinel-clients [LIBRARY...]      ioredis and node-redis need Node.js with npm, and redis-rb ruby-redis
-  tests/run sentinel-clients --partitions 16   the master then leads only some of the keys
-  tests/run sentinel-clients --system redis    real Sentinel with its defaults: about a minute for each failover
+  tests/run measure sentinel-clients [LIBRARY...]      ioredis and node-redis need npm, and redis-rb ruby-redis
+  tests/run measure sentinel-clients --partitions 16   the master then leads only some of the keys
+  tests/run measure sentinel-clients --system redis    real Sentinel with its defaults: a minute for each failover
 
 Prints the pauses between acknowledged writes. Exits with 1 if such a write is missing in the end.
 """

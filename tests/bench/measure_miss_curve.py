@@ -3,7 +3,8 @@
 It replays a trace once for each size, and stores each key that was missing. A trace is a file of 32-bit little-endian
 key numbers, which may be compressed with xz. The exit status is 1 if an estimate is more than --points off.
 
-    tests/run miss-curve TRACE [--keys 750 1500 3000 6000 12000] [--policies allkeys-lru allkeys-lhd] [--nodes 3]
+    tests/run measure miss-curve TRACE [--keys 750 1500 3000 6000 12000] [--policies allkeys-lru allkeys-lhd]
+                                       [--nodes 3]
 """
 
 import argparse

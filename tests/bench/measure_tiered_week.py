@@ -3,8 +3,8 @@
 It prints the time of each step and the bytes that the nodes received from their peers, and checks every value.
 The data goes to TMPDIR, which must hold it about six times.
 
-    tests/run tiered-week --role cache --gigabytes 10
-    tests/run tiered-week --role store --gigabytes 30 --nodes 1 --steps restart kill
+    tests/run measure tiered-week --role cache --gigabytes 10
+    tests/run measure tiered-week --role store --gigabytes 30 --nodes 1 --steps restart kill
 """
 
 import argparse

@@ -8,7 +8,7 @@ With --tiering-max-disk, LoomCache runs once more at the same maxmemory, with `t
 of reads that went to disk, and the estimates of CACHE.REPORT DISK. Only values above 448 bytes can leave memory.
 Tiering makes the process larger, so --equal memory adds a row without the disk whose maxmemory is higher by as much.
 
-    tests/run eviction-hit-rate [--trace FILE] [--cached N ...] [--equal keys|memory] [--policies allkeys-lru ...]
+    tests/run measure eviction [--trace FILE] [--cached N ...] [--equal keys|memory] [--policies allkeys-lru ...]
                                     [--tiering-max-disk SIZE --value-bytes N]
 """
 

@@ -1,10 +1,14 @@
-"""Compares two servers for a while, in rounds that each have their own seed."""
+"""The campaign's check `replies`: sends the same calls to Redis and to LoomCache, and compares all replies.
 
-import argparse
+Each round has its own seed. A cluster is used through all its nodes. Each difference is reported once, with the fewest
+calls that reproduce it. Intended differences are listed in differences.txt.
+"""
+
 import collections
 import fnmatch
-import time
-from collections.abc import Callable
+import shutil
+import tempfile
+from typing import Any
 
 import accepted
 from across_nodes import PubSub, Settings, Statistics, Tracking
@@ -13,8 +17,9 @@ from data import Data
 from databases import Databases
 from findings import Findings
 from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
-from loomtools import forwarding, resp
-from loomtools.aged.servers import ROLES, FullRedis, deployment_class
+from loomtools import reference, resp
+from loomtools.aged.servers import Aged, FullRedis
+from loomtools.campaign.run import SKIPPED, Run
 from loomtools.deployment import STEADY, Deployment
 from messages import Messages
 from moving import Moving
@@ -32,6 +37,7 @@ KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
          Payloads, OldPayloads, Databases, Tracking, PubSub, Settings, Statistics)
 FORWARDED = {Messages: MessagesByKey, Sessions: SessionsWithoutPushes, Waiting: WaitingOnAnyNode}
 FORWARDED_KINDS = tuple(FORWARDED.get(kind, kind) for kind in KINDS)
+MEMORY_DISK, MEMORY_DISK_BYTES_MIN = "/dev/shm", 6 << 30
 
 
 class Campaign:
@@ -63,19 +69,7 @@ class Campaign:
         self.compared[KINDS[index].__name__] += kind.compared
         for name, count in calls.used.items():
             self.used[name] = self.used.get(name, 0) + count
-
-    def run(self, seconds: float, first: int = 0, rounds: int | None = None,
-            before_round: Callable[[], None] = lambda: None, comparisons: int | None = None) -> None:
-        deadline = time.monotonic() + seconds
-
-        def goes_on() -> bool:
-            if comparisons:
-                return self.compared.total() < comparisons
-            return self.rounds < rounds if rounds else time.monotonic() < deadline
-        while goes_on():
-            before_round()
-            self.round(first + self.rounds)
-            self.rounds += 1
+        self.rounds += 1
 
     def divergences(self):
         """Returns the unintended differences, most frequent first."""
@@ -95,78 +89,85 @@ class Campaign:
             *lines])
 
 
-def three_nodes(options: argparse.Namespace, *arguments: str) -> Deployment | None:
-    kind, common = deployment_class(options), [*STEADY, *arguments]
-    if options.one_redis:
-        return kind.with_sentinel(options.binary, ["--save", "", "--threads", "2", *common], options.one_redis)
-    if options.standalone:
-        return kind.with_sentinel(options.binary, ["--save", "", *common])
-    return kind.partitioned(options.binary, [*forwarding.FOR_TESTS, *common]) if options.forward else None
+def is_spanning(run: Run) -> bool:
+    return run.shape.view == "forwarding" or run.shape.partitions > 1
 
 
-def compare(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
-    info = resp.info(servers[0].port)
+def deployment(run: Run, *arguments: str) -> Deployment:
+    shape, settings = run.shape, [*arguments, *run.settings]
+    layout: dict[str, Any] = {}
+    if shape.view != "single":
+        settings[:0] = [*STEADY, "--save", ""]
+        layout = {"view": shape.view, "nodes": shape.nodes, "partitions": shape.partitions,
+                  "serves": ["sentinel" if shape.view == "one-redis" else "http"]}
+    if shape.aged == "no":
+        return Deployment(run.binary, settings, **layout)
+    return Aged(run.binary, settings, role=run.aged_role(), limit_mb=run.options.limit_mb, **layout)
+
+
+def compare(servers: list[Server], run: Run) -> bool:
+    """Returns whether all differences are intended."""
+    info, shape, options = resp.info(servers[0].port), run.shape, run.options
     major, minor, _ = map(int, info["redis_version"].split("."))
     accepted.allow_for((major, minor))
-    campaign = Campaign(Pair(*servers), options.seed, options.commands, spanning, getattr(options, "only_data", False))
-    print(f"Redis {info['redis_version']}, seed {options.seed}", flush=True)
-    moving = Moving(servers[1].port, options.seed) if getattr(options, "moves", False) else None
-    campaign.run(options.seconds, getattr(options, "first_round", 0), getattr(options, "rounds", None),
-                 moving.keep_going if moving else lambda: None, getattr(options, "comparisons", None))
+    sections = {"cluster": shape.view != "single", "partitions": is_spanning(run),
+                "forward": shape.view == "forwarding", "cache": shape.aged == "cache", "store": shape.aged == "store"}
+    for section in (name for name, applies in sections.items() if applies):
+        accepted.include(section)
+    campaign = Campaign(Pair(*servers), run.seed, options.commands, is_spanning(run), options.only_data)
+    print(f"Redis {info['redis_version']}, seed {run.seed}", flush=True)
+    moving = Moving(servers[1].port, run.seed) if shape.moves else None
+    for number in run.rounds(len(KINDS)):
+        if moving:
+            moving.keep_going()
+        campaign.round(number)
+        if options.stop_at_finding and campaign.divergences():
+            break
     print(campaign.summary())
     if moving:
         print(moving.summary())
-    return 1 if campaign.divergences() else 0
+    return not campaign.divergences()
 
 
-def compare_tiered(servers: list[Server], options: argparse.Namespace, spanning: bool = False) -> int:
-    """Also fails if no value has come from the disk."""
+def compare_tiered(servers: list[Server], run: Run) -> bool:
+    """All values go to disk before each command. Also fails if no value has come from there."""
     with servers[1].forcing_to_disk():
-        result = compare(servers, options, spanning)
+        is_equal = compare(servers, run)
     figures = {name: servers[1].fleet.total(f"tiering_{name}") for name in ("disk_reads", "blocking_reads")}
     print(", ".join(f"{name} {count}" for name, count in figures.items()))
-    return result if figures["disk_reads"] else 1
+    return is_equal and figures["disk_reads"] > 0
 
 
-def between(options):
-    """Compares two servers that are already running."""
-    return compare([Server(options.port_a), Server(options.port_b)], options)
-
-
-def compare_aged(options: argparse.Namespace) -> int:
+def compare_aged(run: Run, program: str) -> bool:
     RENAMED["flushall"] = "flushdb"  # The filler must stay.
-    with (three_nodes(options) or deployment_class(options)(options.binary) as fleet,
-          FullRedis(options.reference, options.limit_mb, "--enable-debug-command", "yes") as redis):
+    with (deployment(run) as fleet,
+          FullRedis(program, run.options.limit_mb, "--enable-debug-command", "yes") as redis):
         for name in "appendonly", "save":
             redis.servers[0].call("CONFIG", "SET", *fleet.servers[0].call("CONFIG", "GET", name))
-        accepted.include("cache" if ROLES[options.aged].may_evict else "store")
-        spanning = len(fleet.servers) > 1 and accept_cluster(options)
         try:
-            return compare([Server(*each.ports, fleet=each) for each in (redis, fleet)], options, spanning)
+            return compare([Server(*each.ports, fleet=each) for each in (redis, fleet)], run)
         finally:
             redis.servers[0].kill()  # It would save first.
 
 
-def accept_cluster(options: argparse.Namespace) -> bool:
-    """Accepts the intended differences of this cluster. Returns whether it has several partitions."""
-    spanning = options.forward or options.one_redis == forwarding.PARTITIONS
-    for section, applies in (("cluster", True), ("partitions", spanning), ("forward", options.forward)):
-        if applies:
-            accepted.include(section)
-    return spanning
-
-
-def main(options: argparse.Namespace) -> int:
-    if options.aged:
-        return compare_aged(options)
-    run, arguments = (compare_tiered, TIERING) if options.tiering else (compare, ())
+def compare_new(run: Run, program: str) -> bool:
+    arguments = ["--wal-segment-size", "4mb"]
+    if run.shape.view == "single":
+        arguments += ["--appendonly", "no", "--save", ""]
+    if run.shape.tiering:
+        arguments += TIERING
+        if shutil.disk_usage(MEMORY_DISK).free >= MEMORY_DISK_BYTES_MIN:  # Each command waits for syncs.
+            tempfile.tempdir = MEMORY_DISK
     # Ours needs no permission for DEBUG.
-    with running(options.reference, "--enable-debug-command", "yes", port=options.port) as theirs:
-        fleet = three_nodes(options, *arguments)
-        if fleet is None:
-            with running(options.binary, *arguments, port=options.port and options.port + 1) as ours:
-                return run([theirs, ours], options)
-        spanning = accept_cluster(options)
-        Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
-        with fleet:
-            return run([theirs, Server(*fleet.ports, fleet=fleet)], options, spanning)
+    with running(program, "--enable-debug-command", "yes") as theirs, deployment(run, *arguments) as fleet:
+        if run.shape.view != "single":
+            Connection(theirs.port).ask("CONFIG", "SET", "appendonly", "yes")  # Matches the nodes' setting.
+        return (compare_tiered if run.shape.tiering else compare)([theirs, Server(*fleet.ports, fleet=fleet)], run)
+
+
+def check(run: Run) -> int:
+    program = run.options.reference or reference.choose()
+    if not run.options.reference and not reference.is_comparable(program):
+        return SKIPPED
+    run.force_features(with_tiering=False)
+    return 0 if (compare_new if run.shape.aged == "no" else compare_aged)(run, program) else 1

@@ -1,5 +1,6 @@
-"""Sends LoomCache and redis-server the same broken and hostile input, and prints a Markdown table of
-what each answered, whether it kept the connection, and its memory before and after.
+"""Sends LoomCache and redis-server the same broken input.
+
+It prints a Markdown table of what each answered, whether it kept the connection, and its memory before and after.
 
 Needs tools/build release, and redis-server. --quick skips the cases that need many connections.
 """
