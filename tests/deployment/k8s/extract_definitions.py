@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Cuts definitions.json, by which the manifests are checked, out of the Kubernetes OpenAPI description.
 
   tests/deployment/k8s/extract_definitions.py openapi-definitions-1.36.2.json

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What docs/operate/kubernetes.md says of backing up and restoring, on real processes.
 
-  tests/deployment/k8s/test_backup.py BINARY [unittest's arguments]
+  tests/run tests/deployment/k8s/test_backup.py BINARY [unittest's arguments]
 """
 
 import os

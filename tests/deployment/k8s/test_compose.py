@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """tools/compose.yaml: what its parts must agree on."""
 
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The manifests of k8s/, rendered and checked without a cluster and without a network."""
 
 import copy

@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """k8s/scale on real processes, with a kubectl that starts and stops those.
 
-  tests/deployment/k8s/test_scale.py BINARY ADMIN [unittest's arguments]
+  tests/run tests/deployment/k8s/test_scale.py BINARY ADMIN [unittest's arguments]
 """
 
 import os

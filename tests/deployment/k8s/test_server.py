@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """The server, started as a pod of each overlay would start it.
 
-  tests/deployment/k8s/test_server.py BINARY [unittest's arguments]
+  tests/run tests/deployment/k8s/test_server.py BINARY [unittest's arguments]
 
 It gets just the environment that the kubelet would give it, from the rendered manifests. What differs
 is on the command line: the data directory, and for pods by themselves the ports. Pods that are to find
