@@ -6,13 +6,38 @@
 #include <span>
 #include <string_view>
 
+#include "resp/parser.h"
 #include "server/client/client_writes.h"
-#include "server/client/prepared_command.h"
 #include "server/client/replies.h"
+#include "server/client/routing.h"
 #include "server/client/sequencer.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
+
+enum class DispatchOutcome : uint8_t {
+  kRan,
+  kRejected,
+  kQueued,     // For EXEC, which counts it.
+  kSubmitted,  // It runs later or elsewhere, and is timed there.
+  kPostponed,  // It must be dispatched again when the session is no longer held.
+};
+
+// Where the commands on keys go that have arrived together.
+struct Spread {
+  bool several_partitions = false;
+  bool elsewhere = false;  // Some cannot run on this shard.
+};
+
+// A parsed command, with what is known about it before and after it runs.
+struct PreparedCommand {
+  resp::Parser::Command parsed;
+  const Command* command = nullptr;  // Null if unknown.
+  Destination first;                 // Where the first key lives, if that has been computed.
+  PartitionHost* host = nullptr;     // Set if the first key is on this shard,
+  storage::HashedKey first_key;      // and then this is its hash.
+  DispatchOutcome outcome = DispatchOutcome::kRan;
+};
 
 class KeyCommands {
  public:

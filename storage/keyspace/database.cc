@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <cassert>
+#include <string>
 
 #include "storage/keyspace/key_prefix.h"
 #include "storage/keyspace/keyspace.h"
@@ -6,6 +8,7 @@
 #include "storage/keyspace/slot_index.h"
 #include "storage/keyspace/string_buffer.h"
 #include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
 #include "storage/types/hash.h"
@@ -442,5 +445,192 @@ void Database::SwapWith(Database& other) {
 }
 
 const ItemHead* Database::Random(uint64_t random) const { return table_.Random(random); }
+
+// The functions of Database that deal with notes.
+
+void DeleteNoteIndex::operator()(NoteIndex* index) const { delete index; }
+
+NoteIndex& Database::notes() {
+  if (!notes_) notes_.reset(new NoteIndex(state_.hash_seed, index_, state_.table_bytes));
+  return *notes_;
+}
+
+size_t Database::hidden_size() const { return notes_ ? notes_->hidden_count() : 0; }
+
+KeyTally Database::Visible() const {
+  KeyTally visible{size() - hidden_size(), expiring_size() - hidden_size()};
+  visible.Subtract(foreign_);
+  return visible;
+}
+
+size_t Database::table_bytes() const {
+  return table_.memory_bytes() + expiring_.memory_bytes() + hashes_expiring_.memory_bytes() +
+         droppable_.memory_bytes() + (notes_ ? notes_->memory_bytes() : 0) + key_index_bytes_;
+}
+
+Item* Database::Annotate(Item* item, const HashedKey& key, const Note& note) {
+  Notify(key);
+  return PutNote(item, key, PackFor(item, note));
+}
+
+Item* Database::Hide(const HashedKey& key, const Note& note) {
+  Item* item = LookUp(key).item;
+  const std::string packed = PackFor(item, note);
+  assert(!packed.empty());
+  if (item != nullptr && item->hidden() && (note.stale_ms != 0 || item->value_size() == 0)) {
+    Notify(key);
+  } else if (item != nullptr && note.stale_ms != 0) {
+    item = SetExpiry(item, key, Item::kHiddenExpiry);
+  } else {
+    item = PutStringUntil(key, {}, Item::kHiddenExpiry);
+  }
+  return PutNote(item, key, packed);
+}
+
+uint64_t Database::ScanTagged(std::string_view tag, uint64_t cursor,
+                              base::FunctionRef<bool(const ItemHead&)> visit) const {
+  uint64_t next = 0;
+  bool wants_more = true;
+  const auto visit_hash = [&](uint64_t hash) {
+    if (!wants_more) {
+      next = hash;
+      return false;
+    }
+    table_.ForEachLike(hash, [&](const Item& item) {
+      if (table_.HashOf(&item) == hash && item.note().tags.Has(tag) && !visit(item))
+        wants_more = false;
+    });
+    return true;
+  };
+  if (notes_) notes_->Scan(tag, cursor, visit_hash);
+  return next;
+}
+
+// A lease keeps its serial for as long as it keeps its token.
+std::string Database::PackFor(const Item* item, Note note) {
+  if (note.lease.token == 0) return note.Pack();
+  const KeyLease old = item != nullptr ? item->note().lease : KeyLease();
+  note.lease.serial = old.token == note.lease.token ? old.serial : notes().NextSerial();
+  return note.Pack();
+}
+
+Item* Database::PutNote(Item* item, const HashedKey& key, std::string_view packed) {
+  if (packed == item->packed_note()) return item;
+  const Table::SlotRef ref = table_.FindItem(key.hash, item);
+  MarkDirty(ref, key.hash);
+  if (state_.undo != nullptr) state_.undo->BeforeNote({this, key}, *item);
+  if (item->has_note()) notes().Remove(key.hash, *item);
+  const size_t bytes_before = item->memory_bytes();
+  const bool expires = item->expires();
+  Item* after = ItemFactory::WithNote(item, packed);
+  AccountItems(after->memory_bytes(), bytes_before);
+  if (after != item) {
+    ref.Replace(after);
+    OnMoved(key.hash, item, expires, after);
+  }
+  if (after->has_note()) notes().Add(key.hash, *after);
+  return after;
+}
+
+// The item does not move.
+void Database::EndLease(Item* item, const HashedKey& key) {
+  Note note = item->note();
+  if (note.lease.token == 0) return;
+  note.lease = {};
+  PutNote(item, key, note.Pack());
+}
+
+// The key is about to get another name or database.
+void Database::BeforeLeaving(const HashedKey& key) {
+  if (!notes_) return;
+  Item* item = LookUp(key).item;
+  EndLease(item, key);
+  notes_->CountMove(item->note().tags);
+}
+
+// The functions of Database that deal with values on disk.
+
+void Database::AccountValue(const Item& item, bool adds) {
+  if (item.is_queued_ || item.is_compressed_) AccountCompression(item, adds);
+  if (index_ == kLedgerDatabase || !IsMovable(item)) return;
+  const Location location = item.location();
+  const size_t resident = item.value_bytes();
+  if (location.file == 0) {
+    const size_t change = adds ? resident : 0 - resident;
+    for (TierTally* tally : {&places_.tally, &state_.tally}) {
+      tally->movable_bytes += change;
+      if (resident >= kHugeValueBytes && IsBulky(item)) tally->bulky_bytes += change;
+    }
+    return;
+  }
+  const TierTally own{.movable_bytes = resident,
+                      .placed_bytes = resident,
+                      .cold_bytes = location.is_cold ? location.value_bytes() : 0,
+                      .cold_keys = location.is_cold,
+                      .record_bytes = location.size(),
+                      .keys_in_blocks = location.has_blocks,
+                      .unreadable_keys = item.lacks_value() ? 1U : 0U};
+  for (TierTally* tally : {&places_.tally, &state_.tally})
+    adds ? tally->Add(own) : tally->Subtract(own);
+  if (item.lacks_value()) AccountUnreadable(std::string(item.key()), adds);
+  uint64_t& bytes = places_.record_bytes[location.file];
+  bytes = adds ? bytes + location.size() : bytes - location.size();
+  if (bytes == 0) places_.record_bytes.erase(location.file);
+}
+
+void Database::AccountUnreadable(const std::string& key, bool adds) {
+  constexpr size_t kEntryBytes = 80;
+  if (adds) {
+    places_.unreadable_keys.insert(key);
+    AccountItems(kEntryBytes + key.size(), 0);
+  } else {
+    places_.unreadable_keys.erase(key);
+    AccountItems(0, kEntryBytes + key.size());
+  }
+}
+
+Item* Database::SetLocation(Item* item, uint64_t hash, Location location) {
+  const bool was_listed = item->is_droppable();
+  const bool expires = item->expires();
+  location.is_cold = item->is_cold();
+  AccountRemoved(*item);
+  if (was_listed) droppable_.Erase(droppable_.FindItem(hash, item), hash);
+  const Table::SlotRef ref = table_.FindItem(hash, item);
+  Item* after = ItemFactory::WithLocation(item, location);
+  if (after != item) {
+    ref.Replace(after);
+    TrackExpiry(hash, item, expires, after);
+  }
+  if (after->is_droppable()) droppable_.Insert(hash, after, /*dirty=*/false);
+  AccountAdded(*after);
+  return after;
+}
+
+void Database::Unplace(Item* item, uint64_t hash) {
+  assert(!item->is_cold());
+  MarkDirty(table_.FindItem(hash, item), hash);
+  SetLocation(item, hash, {});
+}
+
+void Database::DropValue(Item* item, uint64_t hash) {
+  assert(item->is_droppable());
+  assert(state_.undo == nullptr);  // A kept item may share the value.
+  AccountRemoved(*item);
+  droppable_.Erase(droppable_.FindItem(hash, item), hash);
+  ItemFactory::DropValue(item);
+  AccountAdded(*item);
+}
+
+bool Database::FillValue(Item* item, uint64_t hash, base::FunctionRef<bool()> fill) {
+  AccountRemoved(*item);
+  const bool is_valid = fill();
+  if (is_valid) droppable_.Insert(hash, item, /*dirty=*/false);
+  AccountItem(hash, *item);
+  return is_valid;
+}
+
+uint64_t Database::ScanDroppable(uint64_t cursor, size_t count, Visitor visit) const {
+  return ScanTable(droppable_, cursor, count, visit);
+}
 
 }  // namespace storage

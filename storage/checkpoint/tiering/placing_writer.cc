@@ -13,7 +13,7 @@ constexpr uint64_t kFileBytes = 64 << 20;
 constexpr size_t kWriteBytes = 256 << 10;
 // Unsynced pages count against a container's limit, and their values cannot leave memory.
 constexpr size_t kSyncBytes = 4 << 20;
-constexpr size_t kHeadBytesMax = 80 << 10;  // A note with all its tags.
+constexpr size_t kNoteBytesMax = 80 << 10;  // A note with all its tags.
 
 static_assert(kFileBytes - 1 <= Location::kOffsetMax);
 
@@ -102,7 +102,7 @@ Status PlacingWriter::Put(const CheckpointRow& row) {
   if (is_passing_) return rows_->Put(piece);
   if (row.is_whole()) return PutStart(piece);
   begun_ += piece.value;
-  if (row.continues && begun_.size() <= kHugeValueBytes + kHeadBytesMax) return {};
+  if (row.continues && begun_.size() <= kHugeValueBytes + kNoteBytesMax) return {};
   piece.value = begun_;
   piece.offset = 0;
   return PutStart(piece);
