@@ -90,6 +90,8 @@ bool PeerAddresses::AllTried() const {
   return discovery_->has_answer() && shards_[0].peers().all_tried();
 }
 
+// Kubernetes may publish a pod's name after the pod has started. Until then, clients could not
+// follow a MOVED to it.
 bool PeerAddresses::AwaitsOwnName() const {
   return settings_.discovery == DiscoveryKind::kDns && now_ms_ - started_ms_ < kAwaitOwnNameMs &&
          discovery::ListsOnlyOtherPods(endpoints_, settings_.cluster_announce_hostname);
