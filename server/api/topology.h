@@ -11,6 +11,7 @@
 #include "discovery/partition_map.h"
 #include "raft/core/types.h"
 #include "server/call/features.h"
+#include "server/call/protocol_version.h"
 
 namespace server {
 
@@ -69,6 +70,7 @@ struct Topology {
   raft::NodeId self = raft::kNobody;
   uint64_t epoch = 0;     // The highest term seen of any partition: rises with every election.
   uint64_t revision = 0;  // The registry's.
+  uint32_t protocol_version = kProtocolVersion;  // Likewise.
   std::vector<ClusterNode> nodes;
   std::vector<PartitionPlacement> partitions;
   discovery::PartitionMap map;  // It has one group for each of `partitions`.
