@@ -73,7 +73,7 @@ tl::expected<SettingValues, std::string> Growth::Prepare(const Settings& setting
     // Pods find each other through DNS, and prove the password instead of asking for a key.
     if (settings.discovery == DiscoveryKind::kDns) return {};
     terms_.key = RandomName();
-    terms_.plain_key = RandomName();
+    terms_.has_grown = true;
     return {};
   }
   auto terms = AskToJoin(settings);
@@ -93,7 +93,8 @@ bool Growth::Save(const std::string& directory) const {
   JoinTerms lasting;
   lasting.settings = terms_.settings;
   lasting.key = terms_.key;
-  lasting.plain_key = terms_.plain_key;
+  lasting.has_grown = terms_.has_grown;
+  lasting.first_key = terms_.first_key;
   storage::SystemDisk().MakePrivate(TermsPath(directory), storage::Disk::IfAbsent::kCreate);
   const storage::Status status = storage::WriteSmallFile(TermsPath(directory), Encode(lasting));
   if (!status) logging::Error("{}", status.error().what);

@@ -19,9 +19,10 @@ inline constexpr std::array<std::string_view, 6> kAgreedSettings = {
 struct JoinTerms {
   SettingValues settings;  // Of kAgreedSettings.
   std::string key;  // The secret that links prove. Empty while the cluster requires no proof.
-  // Only a cluster that has grown from a single server has this. While it requires no proof, its
-  // nodes show this key to each other.
-  std::string plain_key;
+  bool has_grown = false;  // From a single server. No password admits a node to such a cluster.
+  // Only a cluster that has grown under 0.4.0 or earlier has this. If that was 0.2.0, its stored
+  // data holds no other secret that all members share.
+  std::string first_key;
   std::string profile;        // It sets defaults, so a node must be given the same one.
   bool has_password = false;  // The default user is not open to everybody.
   uint16_t bus_port = 0;      // Of the member that answers.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/call/access.h"
+#include "server/call/protocol_version.h"
 #include "server/cluster/peer/link_proof.h"
 #include "server/commands/setting_definitions.h"
 #include "server/platform/acl/sha256.h"
@@ -68,19 +69,20 @@ void PeerAccess::Start(const JoinTerms& terms, bool has_cluster, const std::stri
   // The control group's log and checkpoints hold the definitions too.
   for (const char* name : {"/joined", "/documents", "/wal", "/checkpoints"})
     storage::SystemDisk().MakePrivate(directory + name, storage::Disk::IfAbsent::kSkip);
-  if (settings_.discovery != DiscoveryKind::kDns) plain_key_ = terms.plain_key;
+  // Pods that find each other through DNS prove the password, however their cluster began.
+  if (settings_.discovery != DiscoveryKind::kDns) terms_ = terms;
   key_ = terms.key;
-  starts_protected_ = !has_cluster || !key_.empty();
+  starts_protected_ = !key_.empty() || (!has_cluster && !terms_.has_grown);
   Refresh();
   for (const auto& shard : shards_) shard->peers().SetCredentials(credentials_);
 }
 
 void PeerAccess::Tick(const Registry* registry) {
-  if (registry != nullptr && !credentials_.required()) starts_protected_ = false;
-  const bool was_required = credentials_.required();
+  if (registry != nullptr && !credentials_.required) starts_protected_ = false;
+  const bool was_required = credentials_.required;
   if (Refresh()) {
     shards_.OnAll([all = credentials_](Shard& shard) { shard.peers().SetCredentials(all); });
-    if (credentials_.required() != was_required)
+    if (credentials_.required != was_required)
       logging::Info("the cluster port requires {} proof from now on", was_required ? "no" : "a");
   }
   if (registry == nullptr || !definitions_.known() || changing_) return;
@@ -97,9 +99,8 @@ void PeerAccess::Tick(const Registry* registry) {
 }
 
 bool PeerAccess::Refresh() {
-  Inputs inputs{shards_[0].state().users, definitions_.all(),   settings_.cluster_require_proof,
-                starts_protected_,        definitions_.known(), settings_.cluster_secrets,
-                settings_.requirepass};
+  Inputs inputs{shards_[0].state().users, definitions_.all(),        starts_protected_,
+                definitions_.known(),     settings_.cluster_secrets, settings_.requirepass};
   if (inputs == inputs_) return false;
   inputs_ = std::move(inputs);
   if (const Definition* key = inputs_.definitions->Find(kPeerKeyDefinition)) {
@@ -117,21 +118,20 @@ bool PeerAccess::Refresh() {
     logging::Info("only cluster-secret opens a link from now on");
   has_only_secrets_ = has_only_secrets;
   // In a cluster that has grown from one server, no password lets a node in.
-  if (plain_key_.empty() && !has_only_secrets)
+  if (!terms_.has_grown && !has_only_secrets)
     std::ranges::move(PasswordSecrets(), std::back_inserter(next.secrets));
-  guarded_ = !plain_key_.empty() || !next.secrets.empty() ||
+  guarded_ = terms_.has_grown || !next.secrets.empty() ||
              (!settings_.requirepass.empty() && NeedsPassword(*inputs_.users));
   if (!key_.empty() && !has_only_secrets) next.secrets.insert(next.secrets.begin(), key_);
+  // Earlier releases have sent the first key in the clear, so it serves only to agree on a new one.
+  if (!terms_.first_key.empty() && terms_.key.empty() && !protected_ && !has_only_secrets)
+    next.secrets.push_back(terms_.first_key);
   if (next.secrets.size() > kPeerSecretsMax) next.secrets.resize(kPeerSecretsMax);
-  if (settings_.cluster_require_proof) {
-    // A node that has just started does not apply the users in its definitions yet.
-    const bool may_be_guarded = guarded_ || !definitions_.known();
-    const bool required =
-        may_be_guarded && !next.secrets.empty() && (protected_ || starts_protected_);
-    next.proofs = required ? PeerProofs::kRequired : PeerProofs::kOffered;
-  }
-  if (!next.required()) next.plain_key = plain_key_;
-  next.may_join_unprotected = key_.empty();
+  // A node that has just started does not apply the users in its definitions yet.
+  const bool may_be_guarded = guarded_ || !definitions_.known();
+  next.required = terms_.has_grown ||
+                  (may_be_guarded && !next.secrets.empty() && (protected_ || starts_protected_));
+  next.may_join_unprotected = key_.empty() && !terms_.has_grown;
   return std::exchange(credentials_, next) != next;
 }
 
@@ -166,32 +166,30 @@ std::string PeerAccess::Stretched(const std::string& password) {
 // be shut out. The members of a new cluster have already proved a secret to each other.
 std::vector<DefinitionChange> PeerAccess::NextStep(const Registry& registry) const {
   std::vector<DefinitionChange> step;
-  if (!settings_.cluster_require_proof) {
-    if (protected_) step.push_back({kProtectedDefinition, std::nullopt});
-    return step;
-  }
   if (protected_ || !guarded_) return step;
   const Definition* key = inputs_.definitions->Find(kPeerKeyDefinition);
-  if (!starts_protected_ && !AllCanProve(registry, key != nullptr ? key->revision : 0)) return step;
+  if (!starts_protected_ && !AllHaveKey(registry, key != nullptr ? key->revision : 0)) return step;
   if (key == nullptr) step.push_back({kPeerKeyDefinition, key_.empty() ? NewNonce() : key_});
   if (key != nullptr || starts_protected_) step.push_back({kProtectedDefinition, "1"});
   return step;
 }
 
-bool PeerAccess::AllCanProve(const Registry& registry, uint64_t revision) const {
+bool PeerAccess::AllHaveKey(const Registry& registry, uint64_t revision) const {
   Shard& home = shards_[0];
+  // A member of 0.4.0 takes these steps itself, or is set to undo them.
+  if (home.state().topology->protocol_version <= kProtocolOf040) return false;
   return std::ranges::all_of(registry.nodes, [&](const RegistryNode& node) {
     if (node.state == RegistryNode::State::kRemoved || node.id() == home.state().topology->self)
       return true;
-    const auto member = members_.find(node.id());
-    return member != members_.end() && home.peers().connected(node.id()) &&
-           member->second.proofs != PeerProofs::kNone && member->second.definitions >= revision;
+    const auto announced = revisions_.find(node.id());
+    return announced != revisions_.end() && home.peers().connected(node.id()) &&
+           announced->second >= revision;
   });
 }
 
 void PeerAccess::OnAccepted(const Announcement& peer, bool is_member) {
-  if (!peer.cluster.empty() && peer.proofs != PeerProofs::kRequired) starts_protected_ = false;
-  if (is_member) members_[*NodeIdOf(peer.node)] = {peer.proofs, peer.definitions};
+  if (!peer.cluster.empty() && !peer.requires_proof) starts_protected_ = false;
+  if (is_member) revisions_[*NodeIdOf(peer.node)] = peer.definitions;
 }
 
 void PeerAccess::OnIncompatible(const Announcement& peer, const std::string& host,
@@ -207,17 +205,13 @@ void PeerAccess::OnUnproven(Unproven what, const std::string& host) {
   const uint64_t now_ms = shards_[0].monotonic_ms();
   if (what == Unproven::kThisNodeToMember) shut_out_until_ms_ = now_ms + kShutOutMs;
   std::string text = "a node at " + host;
-  if (what == Unproven::kPeerWithoutProofs) {
-    text +=
-        " is refused: it gives no proof: it runs version 0.2.0 or older, or has "
-        "'cluster-require-proof no'";
-  } else if (what != Unproven::kPeer) {
+  if (what != Unproven::kPeer) {
     text +=
         " refuses this node: set the cluster's 'requirepass' or 'cluster-secret' here, or use "
         "'cluster-join'";
   } else if (!settings_.cluster_secrets.empty()) {
     text += " is refused: it does not know the cluster-secret";
-  } else if (plain_key_.empty()) {
+  } else if (!terms_.has_grown) {
     text += " is refused: it does not know the cluster's password";
   } else {
     text += " is refused: it has not asked with cluster-join";
@@ -227,15 +221,16 @@ void PeerAccess::OnUnproven(Unproven what, const std::string& host) {
 
 JoinTerms PeerAccess::KeysForNewNode() const {
   JoinTerms terms;
-  terms.plain_key = plain_key_;
-  if (credentials_.required()) terms.key = key_;
+  terms.has_grown = terms_.has_grown;
+  terms.first_key = terms_.first_key;
+  if (credentials_.required) terms.key = key_;
   return terms;
 }
 
 bool PeerAccess::IsShutOut() const { return shards_[0].monotonic_ms() < shut_out_until_ms_; }
 
 bool PeerAccess::IsUnprotected() const {
-  if (!inputs_.users || credentials_.required() || settings_.tls_cluster) return false;
+  if (!inputs_.users || credentials_.required || settings_.tls_cluster) return false;
   return guarded_ || NeedsPassword(*inputs_.users);
 }
 

@@ -34,18 +34,13 @@ class PeerAccess {
   JoinTerms KeysForNewNode() const;
   // A link with a member was just refused, so this node must not found a second cluster.
   bool IsShutOut() const;
-  // Clients need a password or nodes an admission, but links need no proof.
+  // Clients need a password, but links need no proof yet.
   bool IsUnprotected() const;
 
  private:
-  struct Member {
-    PeerProofs proofs = PeerProofs::kNone;
-    uint64_t definitions = 0;
-  };
   struct Inputs {
     acl::UsersPtr users;
     DefinitionsPtr definitions;
-    bool wants_proof = false;
     bool starts_protected = false;
     bool knows_definitions = false;
     std::vector<std::string> secrets;
@@ -57,13 +52,13 @@ class PeerAccess {
   std::vector<std::string> PasswordSecrets();
   std::string Stretched(const std::string& password);
   std::vector<DefinitionChange> NextStep(const Registry& registry) const;
-  bool AllCanProve(const Registry& registry, uint64_t revision) const;
+  bool AllHaveKey(const Registry& registry, uint64_t revision) const;
 
   const Settings& settings_;
   ShardGroup& shards_;
   NodeDefinitions& definitions_;
-  std::string plain_key_;  // See JoinTerms.
-  std::string key_;        // Empty until it is known.
+  JoinTerms terms_;
+  std::string key_;  // Empty until it is known.
   bool protected_ = false;
   bool has_only_secrets_ = false;
   // A new node requires proofs until it learns whether its cluster does.
@@ -72,8 +67,8 @@ class PeerAccess {
   std::map<std::string, std::string> stretched_;  // By password.
   Inputs inputs_;                                 // Of credentials_.
   PeerCredentials credentials_;
-  std::map<raft::NodeId, Member> members_;  // As last announced.
-  bool changing_ = false;                   // A change of the definitions is in progress.
+  std::map<raft::NodeId, uint64_t> revisions_;  // Of the definitions that each member announces.
+  bool changing_ = false;                       // A change of the definitions is in progress.
   uint64_t shut_out_until_ms_ = 0;
   RepeatFilter warnings_;
 };

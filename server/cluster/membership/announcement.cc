@@ -345,9 +345,7 @@ std::string Encode(const Announcement& announcement) {
     for (const std::string& name : list) text += name + ",";
     text += '\n';
   };
-  if (!announcement.plain_key.empty()) text += "key=" + announcement.plain_key + "\n";
-  if (announcement.proofs != PeerProofs::kNone)
-    text += announcement.proofs == PeerProofs::kRequired ? "proofs=2\n" : "proofs=1\n";
+  text += announcement.requires_proof ? "proofs=2\n" : "proofs=1\n";
   if (announcement.allows_join) text += "allows-join=1\n";
   names("forget", announcement.forget);
   names("drain", announcement.drain);
@@ -393,9 +391,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
       announcement.replica_port = base::ParseNumber<uint16_t>(value).value_or(0);
     if (key == "ip") announcement.ip = value;
     if (key == "hostname") announcement.hostname = value;
-    if (key == "key") announcement.plain_key = value;
-    if (key == "proofs")
-      announcement.proofs = value == "2" ? PeerProofs::kRequired : PeerProofs::kOffered;
+    if (key == "proofs") announcement.requires_proof = value == "2";
     if (key == "allows-join") announcement.allows_join = value == "1";
     if (key == "zone") announcement.zone = value;
     if (key == "election-timeout-ms") {

@@ -3,7 +3,7 @@
 // The format is one "key=value" per line, so that a version can add keys that older ones skip:
 //   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
-//   key=<40 hex>  allows-join=1  proofs=<1 or 2>      each only if set
+//   allows-join=1, only if set  proofs=<2 if its links need one, else 1>
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
 //   registry=<revision>  documents=<revision>  replicas=<count>
 //   unfit=<reason or no>  memory-level=<bytes>  memory-budget=<bytes>
@@ -81,13 +81,6 @@ struct PeerAddress {
   bool operator==(const PeerAddress&) const = default;
 };
 
-// Whether a node authenticates its links.
-enum class PeerProofs : uint8_t {
-  kNone,     // cluster-require-proof is off.
-  kOffered,  // It also accepts links without a proof.
-  kRequired,
-};
-
 struct Announcement {
   int protocol = kPeerProtocol;
   int protocol_min = kPeerProtocolMin;
@@ -105,8 +98,7 @@ struct Announcement {
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.
   std::string zone;
-  std::string plain_key;  // See JoinTerms. LocalIdentity sets this and the next.
-  PeerProofs proofs = PeerProofs::kNone;
+  bool requires_proof = false;       // On its links. LocalIdentity sets it.
   bool allows_join = false;          // cluster-allow-join
   uint64_t election_timeout_ms = 0;  // The minimum duration of its promises; 0: unknown.
   std::vector<Leadership> leads;

@@ -140,7 +140,7 @@ bool InboundLink::EndHandshake(bool proven) {
   if (!peer) return false;
   if (context_.identity.AdmitsUnproven(*peer, /*dialled=*/false)) return OnAnnouncement(greeting);
   Reply(PeerFrame::kRefusal, context_.identity.has_cluster() ? "1" : "0");
-  context_.env.observer.OnUnproven(UnprovenPeer(*peer), host_);
+  context_.env.observer.OnUnproven(Unproven::kPeer, host_);
   return false;
 }
 

@@ -2,7 +2,6 @@
 
 #include "base/parse_number.h"
 #include "server/cluster/peer/link_proof.h"
-#include "server/platform/acl/sha256.h"
 
 namespace server {
 namespace {
@@ -33,8 +32,7 @@ void LocalIdentity::SetCredentials(const PeerCredentials& credentials) {
 
 Announcement LocalIdentity::WholeAnnouncement() const {
   Announcement whole = announcement_;
-  whole.plain_key = credentials_.plain_key;
-  whole.proofs = credentials_.proofs;
+  whole.requires_proof = credentials_.required;
   return whole;
 }
 
@@ -55,14 +53,11 @@ std::string LocalIdentity::NewGreeting() const {
 }
 
 bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const {
-  if (!credentials_.required()) {
-    return credentials_.plain_key.empty() ||
-           acl::IsSameSecret(credentials_.plain_key, peer.plain_key);
-  }
-  // A new node must be able to join a cluster that is still being upgraded. It believes only the
-  // endpoints that it was given that there is such a cluster, and no caller.
+  if (!credentials_.required) return true;
+  // A new node with a password must be able to join a cluster that is only now getting one. It
+  // believes that only from the endpoints that it was given, because a caller could be anything.
   return dialled && credentials_.may_join_unprotected && !has_cluster() && !peer.cluster.empty() &&
-         peer.proofs != PeerProofs::kRequired;
+         !peer.requires_proof;
 }
 
 bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,

@@ -16,11 +16,9 @@ namespace server {
 
 struct PeerCredentials {
   std::vector<std::string> secrets;  // A link is proven if both ends share one.
-  PeerProofs proofs = PeerProofs::kNone;
-  std::string plain_key;  // If set, it is announced, and a peer without a proof must announce it.
+  bool required = false;             // Otherwise a link also opens without a proof.
   bool may_join_unprotected = false;
 
-  bool required() const { return proofs == PeerProofs::kRequired; }
   bool operator==(const PeerCredentials&) const = default;
 };
 

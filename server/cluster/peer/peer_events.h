@@ -62,11 +62,7 @@ class PeerInbox {
 };
 
 // Which end of a link has failed to prove a secret.
-enum class Unproven { kPeer, kPeerWithoutProofs, kThisNode, kThisNodeToMember };
-
-inline Unproven UnprovenPeer(const Announcement& peer) {
-  return peer.proofs == PeerProofs::kNone ? Unproven::kPeerWithoutProofs : Unproven::kPeer;
-}
+enum class Unproven { kPeer, kThisNode, kThisNodeToMember };
 
 // Receives information about other nodes. The node implements it, and every shard calls it.
 class PeerObserver {

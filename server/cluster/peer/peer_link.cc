@@ -33,6 +33,7 @@ void PeerLink::Tick(uint64_t monotonic_ms) {
   }
   schedule_.RestartTimeout();  // A lookup does not count, because the resolver has its own timeout.
   if (dialler_.busy() || !schedule_.due()) return;
+  // Each dial resolves the name again, because pods often return with a new address.
   dialler_.Dial({.host = endpoint_.host,
                  .port = endpoint_.port,
                  .source = source_,
@@ -103,7 +104,7 @@ void PeerLink::OnAnnouncement(std::string_view text) {
   const std::optional<Announcement> peer = DecodeAnnouncement(text);
   if (!peer) return Break(Retry::kLongestBackoff);
   if (!handshake_.proven && !context_.identity.AdmitsUnproven(*peer, /*dialled=*/true)) {
-    context_.owner.OnUnproven(*this, UnprovenPeer(*peer));
+    context_.owner.OnUnproven(*this, Unproven::kPeer);
     return Break(Retry::kLongestBackoff);
   }
   const Verdict verdict = context_.owner.OnLinkUp(*this, *peer);

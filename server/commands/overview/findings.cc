@@ -343,8 +343,7 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
   if (cluster.peers_unprotected) {
     findings.push_back({"peers-unprotected", Severity::kWarning,
                         "The cluster port accepts nodes that prove neither a password nor a key.",
-                        "Upgrade and start every member, with requirepass and with "
-                        "cluster-require-proof yes."});
+                        "Start every member, with requirepass or cluster-secret."});
   }
   if (status.nodes.size() == 2) {
     findings.push_back({"two-nodes", Severity::kWarning,

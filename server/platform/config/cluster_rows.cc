@@ -28,9 +28,6 @@ std::vector<Setting> ClusterRows() {
       {"cluster-allow-join", When::kShared, "no", BoolKind{&Settings::cluster_allow_join},
        "Admit nodes that ask with `cluster-join`. At the start of a single server, `yes` turns it "
        "into a cluster for good."},
-      {"cluster-require-proof", When::kShared, "yes", BoolKind{&Settings::cluster_require_proof},
-       "In a cluster with a password or key, peers must prove that they know it. `no` on any "
-       "member turns that off for all."},
       {"cluster-secret", When::kAnyTime, "", SecretsValue(),
        "The secret of the links between nodes, or two with a comma between them. Once all members "
        "have one, no password admits a node."},

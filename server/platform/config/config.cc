@@ -373,9 +373,6 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
   if (const std::string fault = FaultOfZone(changed); !fault.empty()) {
     return tl::unexpected(ConfigSetError("node-zone", fault));
   }
-  if (const std::string fault = FaultOfSecret(changed); !fault.empty()) {
-    return tl::unexpected(ConfigSetError("cluster-secret", fault));
-  }
   if (changed.one_redis() != settings_.one_redis()) {
     return tl::unexpected(ConfigSetError("cluster-view", "'one-redis' is fixed at the start"));
   }

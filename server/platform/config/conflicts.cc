@@ -184,15 +184,10 @@ std::string FaultOfZone(const Settings& settings) {
   return "'node-zone' must not contain a line break";
 }
 
-std::string FaultOfSecret(const Settings& settings) {
-  if (settings.cluster_secrets.empty() || settings.cluster_require_proof) return {};
-  return "'cluster-secret' needs 'cluster-require-proof yes'";
-}
-
 std::string FaultOfSettings(const Settings& settings) {
   for (const auto check : {settings.cluster_enabled ? FaultOfCluster : FaultOfSingleServer,
                            FaultOfRedisClusterPort, FaultOfSentinel, FaultOfPorts, FaultOfHttp,
-                           FaultOfZone, FaultOfSecret, FaultOfFileNames, FaultOfMasterService}) {
+                           FaultOfZone, FaultOfFileNames, FaultOfMasterService}) {
     if (std::string fault = check(settings); !fault.empty()) return fault;
   }
   return {};

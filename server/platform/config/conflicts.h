@@ -8,8 +8,7 @@
 namespace server {
 
 std::string FaultOfSettings(const Settings& settings);  // All rules.
-// CONFIG SET can break these three.
-std::string FaultOfSecret(const Settings& settings);
+// CONFIG SET can break these two.
 std::string FaultOfHttp(const Settings& settings);
 std::string FaultOfZone(const Settings& settings);
 // For a node of a cluster. `knows_cluster`: it has grown from one node, or has joined by asking.

@@ -283,7 +283,6 @@ struct Settings {
   int64_t replication_factor = 0;
   std::vector<std::string> cluster_join;  // Members that a new node asks for admission.
   bool cluster_allow_join = false;
-  bool cluster_require_proof = true;
   std::vector<std::string> cluster_secrets;
   int64_t heal_after = 0;  // Seconds; 0: never.
   bool heal_with_misses = false;

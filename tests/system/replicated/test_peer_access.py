@@ -143,16 +143,13 @@ class PeerAccess(unittest.TestCase):
         self.seeded(2, *users, *LOCKED)
         self.wait_protected()
 
-    def test_proofs_can_be_turned_off_and_on(self) -> None:
-        first, _ = [self.seeded(number, *LOCKED) for number in range(2)]
-        self.settle()
-        self.wait_protected()
-        for setting in "no", "yes":
-            call(first, "CONFIG", "SET", "cluster-require-proof", setting)
-            wait_until(lambda: ("peers-unprotected" in str(call(first, "OVERVIEW", "STATUS"))) == (setting == "no"),
-                       WAIT_SECONDS, "the finding follows the setting")
-            self.seeded(1, *LOCKED)
-            self.settle()
+    def test_a_password_protects_the_links_once_all_members_are_connected(self) -> None:
+        first, _, third = [self.nodes.make(number, *self.nodes.cluster_settings(3)).start() for number in range(3)]
+        self.settle("")
+        third.stop()
+        first.call("ACL", "SETUSER", "default", ">" + PASSWORD)
+        wait_until(lambda: "peers-unprotected" in str(call(first, "OVERVIEW", "STATUS")), WAIT_SECONDS, "the finding")
+        third.start()
         self.wait_protected()
         self.assert_refused()
 
@@ -186,18 +183,60 @@ class PeerAccess(unittest.TestCase):
         other.sendall(proof)  # nor on another connection.
         self.assertEqual(read_frame(other)[KIND_OFFSET], REFUSAL)
 
-    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
-    def test_a_cluster_with_a_password_upgrades(self) -> None:
+    def roll(self, *arguments: str) -> None:
         for number in range(2):
-            self.seeded(number, *LOCKED, program=RELEASED)
+            self.seeded(number, *arguments, program=RELEASED)
         self.settle()
-        new = self.seeded(2, *LOCKED)
+        new = self.seeded(2, *arguments)
         for number in range(2):
             self.settle()
-            self.seeded(number, *LOCKED)
+            self.seeded(number, *arguments)
+        self.settle()
         self.wait_protected()
         self.assert_refused()
         self.assertNotIn("peers-unprotected", str(call(new, "OVERVIEW", "STATUS")))
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_cluster_with_a_password_upgrades(self) -> None:
+        self.roll(*LOCKED)
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_cluster_with_a_secret_upgrades(self) -> None:
+        self.roll(*LOCKED, "--cluster-secret", "the-first-long-secret")
+
+    def grow_without_a_key(self) -> None:
+        """Leaves the stopped nodes of a cluster that has grown as under 0.2.0, which had only the first key."""
+        unproven = (*LOCKED, "--cluster-require-proof", "no")
+        first = self.nodes.make(0, *unproven, "--cluster-allow-join", "yes", program=RELEASED).start()
+        second = self.nodes.make(1, *unproven, "--cluster-join", f"127.0.0.1:{first.port}", program=RELEASED).start()
+        self.settle()
+        call(first, "SET", "kept", "value")
+        first.stop()
+        second.stop()
+        joined = pathlib.Path(first.directory, "joined")
+        joined.write_text(re.sub(r"proof-key=\w+\n", "", joined.read_text()))
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_the_data_of_a_cluster_without_a_key_opens(self) -> None:
+        self.grow_without_a_key()
+        self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
+        self.assert_refused(*LOCKED)
+        second = self.nodes.joiner(1, *LOCKED).start()
+        self.settle()
+        self.wait_protected()
+        self.assertEqual(call(second, "GET", "kept"), b"value")
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_a_cluster_that_began_without_a_key_upgrades(self) -> None:
+        self.grow_without_a_key()
+        roles = ("--cluster-allow-join", "yes"), ("--cluster-join", f"127.0.0.1:{self.nodes.first_port}")
+        for number, role in enumerate(roles):
+            self.nodes.make(number, *LOCKED, *role, program=RELEASED).start()
+        self.wait_protected()
+        for number, role in enumerate(roles):
+            node = self.nodes.make(number, *LOCKED, *role).start()
+            self.settle()
+            self.assertEqual(call(node, "GET", "kept"), b"value")
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_a_grown_cluster_upgrades(self) -> None:

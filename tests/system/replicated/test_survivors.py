@@ -54,8 +54,6 @@ class Survivors(case.Case):
 
     def test_a_secret_that_differs_is_reported_but_not_shown(self) -> None:
         nodes = self.deploy("--cluster-secret", "the-first-long-secret", view="one-redis", partitions=1).servers
-        self.refused("needs 'cluster-require-proof yes'", self.connect(nodes[0]), "CONFIG", "SET",
-                     "cluster-require-proof", "no")
         nodes[0].call("CONFIG", "SET", "cluster-secret", "a-mistyped-long-secret")
         self.eventually(lambda: "cluster-secret is" in str(nodes[1].call("OVERVIEW", "STATUS")), True)
         self.assertNotIn("long-secret", str(nodes[1].call("OVERVIEW", "STATUS")))
