@@ -24,6 +24,7 @@ namespace {
 //   9 SnapshotChunk    term u64 | transfer u64 | last (position) | configuration | hash_seed u64 |
 //                      sequence u64 | done u8 | length u32 | bytes
 //  10 SnapshotReply    term u64 | transfer u64 | sequence u64 | accepted u8
+//  11 SnapshotRequest  term u64 | free_bytes u64
 //
 //   position           term u64 | index u64
 //   configuration      length u32 | bytes from EncodeConfiguration
@@ -61,6 +62,8 @@ void VisitFields(M& m, const auto& visit) {
     visit(m.transfer, m.info.last, m.info.configuration, m.hash_seed, m.sequence, m.done, m.bytes);
   } else if constexpr (std::is_same_v<T, SnapshotReply>) {
     visit(m.transfer, m.sequence, m.accepted);
+  } else if constexpr (std::is_same_v<T, SnapshotRequest>) {
+    visit(m.free_bytes);
   } else {
     static_assert(std::is_same_v<T, TimeoutNow>);
   }

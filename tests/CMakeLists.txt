@@ -68,7 +68,7 @@ loom_unit_test(http LINK loom_http loom_discovery)
 loom_unit_test(io LINK loom_io loom_test_tls)
 loom_unit_test(peer LINK loom_peer)
 loom_unit_test(client LINK loom_client)
-loom_unit_test(shard LINK loom_shard)
+loom_unit_test(shard LINK loom_transfer)
 loom_unit_test(node LINK loom_simulated loom_node)
 
 # Larger than a unit test can be. docs/reference/performance.md has the command for 200 nodes.

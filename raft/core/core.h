@@ -305,6 +305,7 @@ class Core {
   bool On(NodeId from, const AppendReply& reply);
   bool On(NodeId from, const HeartbeatReply& reply);
   bool On(NodeId from, const SnapshotReply& reply);
+  bool On(NodeId from, const SnapshotRequest& request);
 
   const Options options_;
   Log log_;

@@ -395,6 +395,10 @@ bool Core::On(NodeId from, const SnapshotReply& reply) {
   return role_ == Role::kLeader && reply.term == term_ && Find(from) != nullptr;
 }
 
+bool Core::On(NodeId from, const SnapshotRequest& request) {
+  return role_ == Role::kLeader && request.term == term_ && Find(from) != nullptr;
+}
+
 void Core::SnapshotSent(NodeId node, bool ok) {
   Progress* follower = role_ == Role::kLeader ? Find(node) : nullptr;
   if (follower == nullptr || follower->state != Progress::State::kSnapshot) return;

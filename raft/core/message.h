@@ -91,20 +91,29 @@ struct SnapshotReply {
   bool accepted = false;  // If false, the transfer must restart or stop.
 };
 
-using Message =
-    std::variant<PreVoteRequest, PreVoteReply, VoteRequest, VoteReply, Append, AppendReply,
-                 Heartbeat, HeartbeatReply, TimeoutNow, SnapshotChunk, SnapshotReply>;
+// A follower that cannot apply its log repeats this. The owner of the leader's core may answer with
+// a snapshot, and hands no leadership to that follower.
+struct SnapshotRequest {
+  Term term = 0;
+  uint64_t free_bytes = 0;  // Only a smaller state would fit into its memory. 0: send none now.
+};
+
+using Message = std::variant<PreVoteRequest, PreVoteReply, VoteRequest, VoteReply, Append,
+                             AppendReply, Heartbeat, HeartbeatReply, TimeoutNow, SnapshotChunk,
+                             SnapshotReply, SnapshotRequest>;
 
 inline Term TermOf(const Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);
 }
 
+// Whether the message answers a candidate, or goes from a follower to its leader.
 inline bool IsReply(const Message& message) {
   return std::holds_alternative<PreVoteReply>(message) ||
          std::holds_alternative<VoteReply>(message) ||
          std::holds_alternative<AppendReply>(message) ||
          std::holds_alternative<HeartbeatReply>(message) ||
-         std::holds_alternative<SnapshotReply>(message);
+         std::holds_alternative<SnapshotReply>(message) ||
+         std::holds_alternative<SnapshotRequest>(message);
 }
 
 }  // namespace raft

@@ -33,7 +33,7 @@ inline constexpr Command kDigestValue = {
 // The steps of calls that have an encoding of their own. They need a row only for admission.
 inline constexpr Command kWatchKey = {"watch", 2, 0, {1, 1, 1}, nullptr, nullptr, "", "", ""};
 inline constexpr Command kShareScript = {"script", -1, 0, {}, nullptr, nullptr, "", "", ""};
-inline constexpr Command kCountReplicas = {"wait", 2, 0, {}, nullptr, nullptr, "", "", ""};
+inline constexpr Command kCountReplicas = {"wait", 1, 0, {}, nullptr, nullptr, "", "", ""};
 // See BarrierCall.
 inline constexpr Command kBarrier = {
     "calls.fence", 1, kMayWrite | kInternal, {}, ConfirmBarrier, nullptr, "", "", ""};
@@ -61,7 +61,7 @@ inline constexpr Command kDeleteUnreadable = {"unreadable.delete",
                                               "",
                                               ""};
 
-// Two probes that a participant answers itself. They need call format 3.
+// Two probes that a participant answers itself.
 // reply.size command...  replies how large the command's reply is, or may be if it writes. It is an
 // estimate if the participant lacks the memory to try the command. One long element that writes
 // return may be left out. Its bytes are then appended as one more reply, after those of all probes.

@@ -206,7 +206,7 @@ void Transaction::CheckWatchesAtLeaders(const std::function<void()>& proceed) {
     if (*failure) break;
     PartitionCall question;
     question.caller.client = session_.id;
-    question.steps.push_back(WatchStep(key.database, key.key, key.state->reply));
+    question.steps.push_back(WatchStep(key.database, key.key, {WatchTokenIn(key.state->reply)}));
     Deferred check = DeferredOf(std::move(question), /*slot=*/0);
     check.caller.forwards = true;
     check.answer = [&scheduler = context_.services.scheduler, failure, changed,
@@ -287,7 +287,8 @@ PartitionCall Transaction::MakeCall() {
   }
   database_after_ = std::exchange(session_.database, database);
   for (const WatchedKey& key : watched_) {
-    if (key.state) call.steps.push_back(WatchStep(key.database, key.key, key.state->reply));
+    if (key.state)
+      call.steps.push_back(WatchStep(key.database, key.key, {WatchTokenIn(key.state->reply)}));
   }
   return call;
 }

@@ -57,7 +57,7 @@ Deferred WatchOnLeader(const SessionCall& call, const WatchedKey& key,
   };
   PartitionCall question;
   question.caller.client = call.session.id;
-  question.steps.push_back(WatchStep(key.database, key.key, std::string(kOwnedWatch)));
+  question.steps.push_back(WatchStep(key.database, key.key, {.is_owned = true}));
   Deferred deferred = DeferredOf(std::move(question), /*slot=*/0);
   deferred.answer = [result, state = key.state](Outcome outcome) {
     result->OnReply(outcome);

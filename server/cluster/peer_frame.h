@@ -28,15 +28,15 @@ enum class PeerFrame : uint8_t {
   // busy u8: 1 reports long work (busy_marks.h), and 0 only keeps the link open. Reports of
   // scripts may follow; see busy_scripts.h.
   kBusy = 17,
-  kBatch = 18,  // See command_batch.h for these two. They need call format 3.
+  kBatch = 18,  // See command_batch.h for these two.
   kBatchResults = 19,
   kKillScript = 20,   // serial u64. It answers a kBusy frame on the same connection.
-  kCounts = 21,       // See remote_counts.cc. It needs call format 3, like the next.
+  kCounts = 21,       // See remote_counts.cc.
   kLogSync = 22,      // See sync_requests.h.
-  kAccessHints = 23,  // See access_hints.cc. It needs call format 3.
+  kAccessHints = 23,  // See access_hints.cc.
   kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
-  kExport = 25,       // See export_messages.h. It needs call format 3.
-  kTier = 26,         // See tier_message.h. Earlier versions skip it.
+  kExport = 25,       // See export_messages.h.
+  kTier = 26,         // See tier_message.h.
   kKeys = 27,         // See key_messages.h.
   kChallenge = 32,    // See link_proof.h for these three.
   kProof = 33,

@@ -74,6 +74,7 @@ void SaveMessages() {
       "snapshot",
       Frame(raft::SnapshotChunk{.term = 24, .info = {{25, 26}, members}, .bytes = Bytes("row")}) +
           Frame(raft::SnapshotReply{.term = 29, .transfer = 30, .accepted = true}));
+  SavePeer("snapshot_request", Frame(raft::SnapshotRequest{.term = 31, .free_bytes = 32}));
   std::string parts;
   const std::string whole = Frame(raft::TimeoutNow{.term = 9}).substr(3);
   parts += Frame(PeerFrame::kPart, std::string("\x02\x00", 2) + whole.substr(0, 4));

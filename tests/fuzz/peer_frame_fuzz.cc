@@ -38,7 +38,8 @@ void CheckText(const std::optional<Document>& document,
 template <typename Message>
 void CheckFields(std::string_view bytes) {
   const std::optional<Message> message = base::DecodeFields<Message>(bytes);
-  if (message) Require(base::EncodeFields(*message) == bytes);
+  // The bytes may end at a kMayEnd.
+  if (message) Require(base::EncodeFields(*message).starts_with(bytes));
 }
 
 void CheckRow(const storage::CheckpointRow& row) {

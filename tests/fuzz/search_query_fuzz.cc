@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "resp/reply_size.h"
 #include "server/families/search/queries/description.h"
 #include "server/families/search/queries/excerpt.h"
@@ -127,7 +128,7 @@ void Run(std::string_view input) {
 
   QueryText text{.text = std::string(TakeUntil('\n', input))};
   text.parameters.push_back({"p", std::string(TakeUntil('\n', input))});
-  if (!input.empty()) text.parameters.push_back({"", std::string(input)});
+  text.extras = base::DecodeFields<Extras>(input).value_or(Extras());
   for (text.dialect = 1; text.dialect <= 2; ++text.dialect) {
     const Result<Query> query = ParseQuery(*schema, text);
     RequireSound(*schema, query);

@@ -1,12 +1,14 @@
 #include "server/cluster/forwarding/call_codec.h"
 
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "base/field_codec.h"
 #include "base/parse_number.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/partition/execution/database_field.h"
 
 namespace server {
@@ -17,20 +19,24 @@ namespace {
 //   128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin |
 //   with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step
 //   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
-//   step: kind u8 | 0, a reply: length u32, bytes | 1, a command: database u8, count u32 of
-//   arguments, each: length u32, bytes | 2, a watched key: database u8, key, reply |
-//   3, a script for the node: count u8 of sources, each: length u32, bytes |
-//   4, replicas that hold the log: its index in digits, with a length u32. Nodes that do not know
-//   a kind answer kUnknownCallError.
+//   text: length u32 | bytes
+//
+// A step is its kind u8, and then:
+//   0, a reply:                     text
+//   1, a command:                   database | count u32 | the arguments as texts
+//   5, a watched key:               database | key as a text | WatchTerms
+//   6, a script for the node:       has a source u8 | the source as a text | ScriptTerms
+//   7, replicas that hold the log:  ReplicasTerms
+// See protocol_040.cc for the kinds 2 to 4.
 constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
 constexpr uint8_t kOriginFlag = 8;
 constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
-constexpr uint8_t kClientFlag = 32;   // Needs call format 3, like the next.
+constexpr uint8_t kClientFlag = 32;
 constexpr uint8_t kPipelineFlag = 64;
 constexpr uint8_t kSlotEpochFlag = 128;  // Needs Feature::kSlots. Without it the epoch is 0.
-enum class StepKind : uint8_t { kReply, kCommand, kWatch, kScript, kReplicas };
+enum class StepKind : uint8_t { kReply, kCommand, kWatch = 5, kScript, kReplicas };
 
 // An outcome is its reply, and an error's text implies the status. Or it begins with one of these
 // bytes, as no reply does:
@@ -78,8 +84,16 @@ const Command* RunnableRowOf(const base::PackedStrings& args) {
   return runs && ArityFits(*command, args.size()) ? command : nullptr;
 }
 
+template <typename Terms>
+Terms TakeTerms(base::Reader& in) {
+  Terms terms;
+  base::TakeFields(in, terms);
+  return terms;
+}
+
 bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
-  switch (static_cast<StepKind>(in.Take<uint8_t>())) {
+  const auto kind = in.Take<uint8_t>();
+  switch (static_cast<StepKind>(kind)) {
     case StepKind::kReply:
       step.reply = TakeBytes(in);
       return in.ok();
@@ -92,25 +106,51 @@ bool TakeStep(base::Reader& in, PartitionCall::Step& step) {
     case StepKind::kWatch: {
       const int database = TakeDatabase(in);
       const std::string_view key = TakeBytes(in);
-      step = WatchStep(database, key, std::string(TakeBytes(in)));
+      step = WatchStep(database, key, TakeTerms<WatchTerms>(in));
       return in.ok();
     }
     case StepKind::kReplicas:
-      step = {&commands::kCountReplicas, {commands::kCountReplicas.name, TakeBytes(in)}, 0, {}};
+      step = ReplicasCall(0).steps.front();
+      step.terms = TakeTerms<ReplicasTerms>(in);
       return in.ok();
-    case StepKind::kScript: {
-      const auto count = in.Take<uint8_t>();
+    case StepKind::kScript:
       step.command = &commands::kShareScript;
-      if (count == 1) step.args = {TakeBytes(in)};
-      return in.ok() && count <= 1;
-    }
+      if (in.TakeBool()) step.args = {TakeBytes(in)};
+      step.terms = TakeTerms<ScriptTerms>(in);
+      return in.ok();
   }
-  return false;
+  return TakeStepOf040(kind, in, step);
+}
+
+void PutStep(const PartitionCall::Step& step, std::string& out) {
+  if (step.command == nullptr) {
+    base::PutFields(StepKind::kReply, out);
+    base::PutFields(step.reply, out);
+  } else if (const auto* watch = std::get_if<WatchTerms>(&step.terms)) {
+    base::PutFields(StepKind::kWatch, out);
+    PutDatabase(step.database, out);
+    base::PutFields(step.args[1], out);
+    base::PutFields(*watch, out);
+  } else if (const auto* script = std::get_if<ScriptTerms>(&step.terms)) {
+    base::PutFields(StepKind::kScript, out);
+    base::PutFields(!step.args.empty(), out);
+    if (!step.args.empty()) base::PutFields(step.args[0], out);
+    base::PutFields(*script, out);
+  } else if (const auto* replicas = std::get_if<ReplicasTerms>(&step.terms)) {
+    base::PutFields(StepKind::kReplicas, out);
+    base::PutFields(*replicas, out);
+  } else {
+    base::PutFields(StepKind::kCommand, out);
+    PutDatabase(step.database, out);
+    base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
+    for (const std::string_view arg : step.args) base::PutFields(arg, out);
+  }
 }
 
 }  // namespace
 
-void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, std::string& out) {
+void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, uint32_t protocol,
+            std::string& out) {
   const uint8_t origin_flag = !origin ? 0 : origin->only_client ? kClientFlag : kOriginFlag;
   out.push_back(static_cast<char>(
       (call.transaction ? kTransactionFlag : 0) | (call.caller.stale ? kStaleFlag : 0) |
@@ -122,33 +162,11 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
   if (call.caller.slot_epoch != 0) base::PutInteger(call.caller.slot_epoch, out);
   base::PutInteger(static_cast<uint32_t>(call.steps.size()), out);
   for (const PartitionCall::Step& step : call.steps) {
-    if (step.command == nullptr) {
-      out.push_back(static_cast<char>(StepKind::kReply));
-      base::PutFields(step.reply, out);
-      continue;
+    if (protocol <= kProtocolOf040 && step.terms.index() != 0) {
+      PutStepFor040(step, out);
+    } else {
+      PutStep(step, out);
     }
-    if (step.command == &commands::kWatchKey) {
-      out.push_back(static_cast<char>(StepKind::kWatch));
-      PutDatabase(step.database, out);
-      base::PutFields(step.args[1], out);
-      base::PutFields(step.reply, out);
-      continue;
-    }
-    if (step.command == &commands::kCountReplicas) {
-      out.push_back(static_cast<char>(StepKind::kReplicas));
-      base::PutFields(step.args[1], out);
-      continue;
-    }
-    if (step.command == &commands::kShareScript) {
-      out.push_back(static_cast<char>(StepKind::kScript));
-      out.push_back(static_cast<char>(step.args.size()));
-      for (const std::string_view source : step.args) base::PutFields(source, out);
-      continue;
-    }
-    out.push_back(static_cast<char>(StepKind::kCommand));
-    PutDatabase(step.database, out);
-    base::PutInteger(static_cast<uint32_t>(step.args.size()), out);
-    for (const std::string_view arg : step.args) base::PutFields(arg, out);
   }
 }
 
@@ -187,13 +205,13 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
   return call;
 }
 
-std::string EncodeOutcome(Outcome outcome, bool has_origin) {
+std::string EncodeOutcome(Outcome outcome) {
   if (outcome.status == Outcome::Status::kResolved) return kResolvedMark + outcome.reply;
   if (outcome.status == Outcome::Status::kSpans)
     return kSpansMark + (outcome.slot ? std::to_string(*outcome.slot) : "");
   if (outcome.status == Outcome::Status::kMisrouted) return {kMisroutedMark};
   // A script may return any error, even MOVED.
-  if (has_origin && outcome.status == Outcome::Status::kReplied && outcome.is_error())
+  if (outcome.status == Outcome::Status::kReplied && outcome.is_error())
     return kOwnErrorMark + outcome.reply;
   return std::move(outcome.reply);
 }

@@ -5,6 +5,7 @@
 
 #include "raft/codec.h"
 #include "server/cluster/forwarding/forwarder.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -37,6 +38,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
   switch (static_cast<PeerFrame>(frame.header.kind)) {
     case PeerFrame::kRaft:
       if (std::optional<raft::Message> message = raft::Decode(frame.payload)) {
+        ConvertFrom040(*message);
         Deliver({.partition = frame.header.partition,
                  .from = ReplicaIdOf(from_id, frame.header.from_generation),
                  .to = frame.header.to_generation},

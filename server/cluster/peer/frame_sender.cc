@@ -5,6 +5,7 @@
 #include "raft/codec.h"
 #include "resp/writer.h"
 #include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/cluster/peer/stand_in.h"
 #include "server/partition/execution/errors.h"
 
@@ -131,6 +132,7 @@ void FrameSender::SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId
 
 void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to,
                            raft::Message message) {
+  if (state_.topology->protocol_version <= kProtocolOf040) ConvertFor040(message);
   const bool is_chunk = std::holds_alternative<raft::SnapshotChunk>(message);
   const bool is_snapshot = is_chunk || std::holds_alternative<raft::SnapshotReply>(message);
   PeerLink* const link = is_chunk ? links_.OrderedLinkTo(NodeOf(to)) : links_.LinkTo(NodeOf(to));
@@ -157,9 +159,10 @@ void FrameSender::SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId t
 
 bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
                            const PartitionCall& call, const std::optional<CallOrigin>& origin) {
+  const uint32_t protocol = state_.topology->protocol_version;
   return SendRequest(to, identity_.HeaderFor(PeerFrame::kCall, partition), [&](std::string& out) {
-    Encode(header, out);
-    Encode(call, origin, out);
+    Encode(protocol <= kProtocolOf040 ? HeaderFor040(header, call) : header, out);
+    Encode(call, origin, protocol, out);
   });
 }
 

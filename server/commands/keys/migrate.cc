@@ -271,7 +271,7 @@ class Migration : public std::enable_shared_from_this<Migration> {
         [this](Key& key, OnOutcome done) {
           PartitionCall call;
           call.transaction = true;
-          call.steps.push_back(WatchStep(database_, key.name, key.watch));
+          call.steps.push_back(WatchStep(database_, key.name, {WatchTokenIn(key.watch)}));
           call.steps.push_back({FindCommand("del"), {"del", key.name}, database_, {}});
           Ask(std::move(call), [&key, done = std::move(done)](Outcome deleted) {
             key.changed = resp::IsNull(deleted.reply);

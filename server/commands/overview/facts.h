@@ -100,7 +100,7 @@ struct NodeFacts {
         self.clients, self.clients_max, self.commands_per_second, self.log_failing,
         self.save_failing, self.replicas_differ, self.master_link_down, self.oldest_lock_ms,
         self.certificate_expires_s, self.replicas, self.memory_limit_bytes, self.why_unready,
-        self.tasks, self.data_does_not_fit, base::kMayEnd, self.unreadable_keys, self.tiering,
+        self.tasks, self.data_does_not_fit, self.unreadable_keys, self.tiering,
         self.tiering_limit_bytes, self.hits, self.misses, self.disk_hits, self.common_settings,
         self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing);
   }

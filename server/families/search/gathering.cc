@@ -7,8 +7,10 @@
 #include "discovery/slots.h"
 #include "resp/memory_errors.h"
 #include "server/api/scatter.h"
+#include "server/call/protocol_version.h"
 #include "server/call/replies.h"
 #include "server/commands/session/session_call.h"
+#include "server/families/search/step_040.h"
 
 namespace server::search {
 namespace {
@@ -109,7 +111,8 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
           own != keys_.end() ? own->second : std::vector{keys_.begin()->second.front()};
     }
     const Command& row = *FindCommand(task_ == Task::kDelete ? "ft.deletion-step" : "ft.step");
-    PartitionCall call = PeerCallOf(row, base::EncodeFields(gathering_.request));
+    PartitionCall call = PeerCallOf(row, is_for_040_ ? EncodeStepFor040(gathering_.request)
+                                                     : base::EncodeFields(gathering_.request));
     SetCaller(call, gathering_.caller, /*may_span=*/false);
     return Wrap(step, std::move(call));
   }
@@ -168,6 +171,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   Services& node_;
   Gathering gathering_;
   const Task task_ = gathering_.request.task;
+  const bool is_for_040_ = node_.topology()->protocol_version <= kProtocolOf040;
   queries::TextCounts counts_;
   bool is_building_ = false;
   bool step_lacks_memory_ = false;

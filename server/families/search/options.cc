@@ -31,7 +31,7 @@ class OptionReader {
       : schema_(schema), rest_(args.subspan(1)) {
     options_.selection.query.text = args[0];
     options_.selection.query.dialect = defaults.dialect;
-    extras_.newer.scores_tags = defaults.scores_tags;
+    extras_.scores_tags = defaults.scores_tags;
   }
 
   queries::Result<QueryOptions> ReadSearch();
@@ -73,9 +73,9 @@ class OptionReader {
   queries::Words rest_;
   std::string_view keyword_;  // The last one, for errors.
   std::string_view scorer_ = "BM25STD";
-  queries::Extras extras_;
   bool is_search_ = false;
   QueryOptions options_;
+  queries::Extras& extras_ = options_.selection.query.extras;
   std::string error_;
 };
 
@@ -108,7 +108,7 @@ void OptionReader::TakeParameters() {
   std::set<std::string_view> names;
   for (size_t i = 0; i < words.size(); i += 2) {
     if (!names.insert(words[i]).second) return Fail("ERR Duplicate parameter " + Shown(words[i]));
-    if (words[i].empty()) continue;  // No query can use it, and the extras have this name.
+    if (words[i].empty()) continue;  // No query can use it.
     parameters.push_back({std::string(words[i]), std::string(words[i + 1])});
   }
 }
@@ -136,7 +136,7 @@ void OptionReader::TakeSharedOption() {
   } else if (Take("LANGUAGE")) {
     const std::string language = base::ToLower(Shown(TakeWord()));
     if (!queries::Stemmer::Knows(language)) Fail("ERR No such language");
-    extras_.newer.language = language == schema_.language ? "" : language;
+    extras_.language = language == schema_.language ? "" : language;
   } else if (!Take("WITHCOUNT") && !Take("WITHOUTCOUNT")) {  // The count is always exact.
     Fail("ERR The option " + Shown(rest_[0]) + " is unknown or not supported");
   }
@@ -240,11 +240,7 @@ void OptionReader::TakeSearchOption() {
 
 void OptionReader::ParseQueryText() {
   if (!error_.empty()) return;
-  queries::QueryText& text = options_.selection.query;
-  const size_t count = text.parameters.size();
-  text.Attach(extras_);
-  queries::Result<queries::Query> query = ParseQuery(schema_, text);
-  text.parameters.resize(count);  // Finish attaches the extras once they are complete.
+  queries::Result<queries::Query> query = ParseQuery(schema_, options_.selection.query);
   if (!query) return Fail(query.error());
   options_.query = std::move(*query);
 }
@@ -319,9 +315,7 @@ void OptionReader::ChooseScorer() {
 
 queries::Result<QueryOptions> OptionReader::Finish() {
   ChooseScorer();
-  if (!options_.query.HasTags()) extras_.newer.scores_tags = true;
   options_.query.extras = extras_;
-  options_.selection.query.Attach(extras_);
   CheckPaths();
   if (!error_.empty()) return tl::unexpected(error_);
   return std::move(options_);

@@ -14,6 +14,7 @@
 #include "server/families/search/indexes/source.h"
 #include "server/families/search/queries/query_memory.h"
 #include "server/families/search/replica_indexes.h"
+#include "server/families/search/step_040.h"
 #include "server/platform/acl/user.h"
 #include "storage/keyspace/tiering/value_tier.h"
 
@@ -245,7 +246,9 @@ queries::Result<StepReply> StepRun::Run() {
 
 void RunRequest(Call& call, bool deletes) {
   if (!call.MayUse(4 * call.args[1].size())) return;
-  const std::optional<StepRequest> request = base::DecodeFields<StepRequest>(call.args[1]);
+  const bool is_of_040 = !call.args[1].starts_with(char{kStepFormat});
+  const std::optional<StepRequest> request =
+      is_of_040 ? DecodeStepOf040(call.args[1]) : base::DecodeFields<StepRequest>(call.args[1]);
   if (!request || request->task > Task::kDelete || (request->task == Task::kDelete) != deletes ||
       call.database() != 0 || call.runner() == nullptr)
     return call.reply.Error(commands::kSyntaxError);
@@ -261,6 +264,7 @@ void RunRequest(Call& call, bool deletes) {
       StepRun(call, *request, FindCommand(request->command), **index).Run();
   indexes.Close(**index);
   if (!reply) return call.reply.Error(reply.error());
+  if (is_of_040) ConvertCountsFor040(reply->counts);
   const std::string bytes = base::EncodeFields(std::exchange(*reply, {}));  // Frees the hits.
   call.reply.Bulk(bytes);
 }

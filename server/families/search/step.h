@@ -27,7 +27,11 @@ struct StepCursor {
   static auto Fields(auto& self) { return std::tie(self.table_id, self.backlog, self.position); }
 };
 
+// The first byte of a request. That of a request of 0.4.0 is its task; see step_040.h.
+inline constexpr uint8_t kStepFormat = 4;
+
 struct StepRequest {
+  uint8_t format = kStepFormat;
   Task task = Task::kFind;
   IndexDefinition index = {};
   AliasUse alias = {};
@@ -39,8 +43,8 @@ struct StepRequest {
   StepCursor cursor = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.task, self.index, self.alias, self.command, self.selection, self.counts,
-                    self.bound, self.work, self.cursor);
+    return std::tie(self.format, self.task, self.index, self.alias, self.command, self.selection,
+                    self.counts, self.bound, self.work, self.cursor);
   }
 };
 

@@ -65,7 +65,7 @@ void TagValues(SessionCall& call) {
   gathering.request.index = std::move(*index);
   queries::QueryText& query = gathering.request.selection.query;
   query = {.text = "*"};
-  query.Attach({.lists_tags = (*schema)->IndexOf(*field)});
+  query.extras.lists_tags = (*schema)->IndexOf(*field);
   gathering.receiver = std::make_shared<TagReceiver>(call.reply.version());
   Gather(call, std::move(gathering));
 }

@@ -1,5 +1,5 @@
 // A batch: plain commands of many clients for one destination, as flat bytes. The same bytes pass
-// between threads and, with call format 3, between nodes (docs/internals/sessions.md).
+// between threads and between nodes (docs/internals/sessions.md).
 //
 // A batch never waits. Its receiver runs a command at once or declines it, and then declines the
 // later commands of the same client too. The results return in one or more messages.
@@ -87,8 +87,8 @@ enum class BatchWants : uint8_t {
 // How a batch is to serve one client.
 struct BatchService {
   BatchWants wants = BatchWants::kReplies;
-  ReplicaUse replica_use = ReplicaUse::kNever;  // Anything else needs call format 4.
-  ReadVoucher voucher = {};                     // With kRepeatedReplies.
+  ReplicaUse replica_use = ReplicaUse::kNever;
+  ReadVoucher voucher = {};  // With kRepeatedReplies.
 };
 
 struct BatchCommand {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <charconv>
 
 #include "base/large_string.h"
 #include "resp/memory_errors.h"
@@ -27,12 +26,7 @@ int DemandOf(const Command* command) {
 }
 
 Gate CountReplicas(const PartitionCall::Step& step, Partition& partition, std::string& out) {
-  raft::Index index = 0;
-  const std::string_view digits = step.args[1];
-  const char* const end = digits.data() + digits.size();
-  const char* const space = std::from_chars(digits.data(), end, index).ptr;
-  size_t goal = 0;
-  if (space != end) std::from_chars(space + 1, end, goal);
+  auto [index, goal] = std::get<ReplicasTerms>(step.terms);
   if (index == 0) index = partition.entry().last_write();
   if (goal > partition.state().core().configuration().voters.size() / 2)
     partition.state().replica().HurrySpares();
@@ -49,10 +43,9 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   const PartitionCall::Step& step = call.steps.front();
   if (step.command == &commands::kCountReplicas) return CountReplicas(step, partition, out);
   if (step.command != &commands::kWatchKey) return RunStep(call, step, partition, writer, block);
-  uint64_t token = WatchTokenIn(step.reply);
+  auto [token, is_owned] = std::get<WatchTerms>(step.terms);
   if (token == 0) {
-    token =
-        partition.watches().WatchRemotely(step.database, step.args[1], step.reply == kOwnedWatch);
+    token = partition.watches().WatchRemotely(step.database, step.args[1], is_owned);
   } else if (!partition.watches().IsUnchanged(step.database, step.args[1], token)) {
     token = 0;
   }
@@ -139,8 +132,8 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
   }
   if (!gate) return {};
   for (const PartitionCall::Step& step : call.steps) {
-    if (call.transaction && step.command == &commands::kWatchKey)
-      partition.watches().End(WatchTokenIn(step.reply));
+    const std::optional<uint64_t> token = WatchTokenOf(step);
+    if (call.transaction && token) partition.watches().End(*token);
   }
   return *gate;
 }
@@ -207,8 +200,8 @@ PartitionCall PeerCallOf(const Command& command, std::string_view message) {
   return call;
 }
 
-PartitionCall::Step WatchStep(int database, std::string_view key, std::string reply) {
-  return {&commands::kWatchKey, {commands::kWatchKey.name, key}, database, std::move(reply)};
+PartitionCall::Step WatchStep(int database, std::string_view key, WatchTerms terms) {
+  return {&commands::kWatchKey, {commands::kWatchKey.name, key}, database, {}, terms};
 }
 
 uint64_t WatchTokenIn(std::string_view reply) {
@@ -217,20 +210,19 @@ uint64_t WatchTokenIn(std::string_view reply) {
 
 std::optional<uint64_t> WatchTokenOf(const PartitionCall::Step& step) {
   if (step.command != &commands::kWatchKey) return std::nullopt;
-  return WatchTokenIn(step.reply);
+  return std::get<WatchTerms>(step.terms).token;
 }
 
-// The goal follows the index after a space.
 PartitionCall ReplicasCall(raft::Index index, int64_t goal) {
-  const std::string digits = std::to_string(index) + (goal > 0 ? " " + std::to_string(goal) : "");
+  const ReplicasTerms terms{.index = index, .goal = goal > 0 ? static_cast<uint64_t>(goal) : 0};
   PartitionCall call;
-  call.steps.push_back({&commands::kCountReplicas, {commands::kCountReplicas.name, digits}, 0, {}});
+  call.steps.push_back({&commands::kCountReplicas, {commands::kCountReplicas.name}, 0, {}, terms});
   return call;
 }
 
-PartitionCall ScriptCall(std::optional<std::string_view> source) {
+PartitionCall ScriptCall(std::optional<std::string_view> source, ScriptTerms terms) {
   PartitionCall call;
-  call.steps.push_back({&commands::kShareScript, {}, 0, {}});
+  call.steps.push_back({&commands::kShareScript, {}, 0, {}, terms});
   if (source) call.steps.front().args = {*source};
   return call;
 }

@@ -7,6 +7,8 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <variant>
 #include <vector>
 
 #include "base/packed_strings.h"
@@ -32,8 +34,7 @@ class TransactionSession {
   virtual void Rewind() = 0;  // After an undo of all steps.
 };
 
-// The data that a node adds to a forwarded call for receipts, tracking and transactions. Needs call
-// format 2.
+// The data that a node adds to a forwarded call for receipts, tracking and transactions.
 struct CallOrigin {
   raft::Term term = 0;  // The call runs in this term only, and a write gets a receipt. 0: neither.
   uint64_t client = 0;
@@ -45,12 +46,37 @@ struct CallOrigin {
   bool operator==(const CallOrigin&) const = default;
 };
 
+// The terms of the steps that are no commands. The functions that make those steps explain them.
+struct WatchTerms {
+  uint64_t token = 0;
+  bool is_owned = false;  // The sender promises to end the new watch.
+
+  bool operator==(const WatchTerms&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.token, self.is_owned); }
+};
+
+struct ReplicasTerms {
+  raft::Index index = 0;
+  uint64_t goal = 0;
+
+  bool operator==(const ReplicasTerms&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.index, self.goal); }
+};
+
+struct ScriptTerms {
+  bool is_evictable = false;  // It came with EVAL, and not with SCRIPT LOAD.
+
+  bool operator==(const ScriptTerms&) const = default;
+  static auto Fields(auto& self) { return std::tie(self.is_evictable); }
+};
+
 struct PartitionCall {
   struct Step {
     const Command* command = nullptr;  // Null: the step's result is already in `reply`.
     base::PackedStrings args;
     int database = 0;
     std::string reply;
+    std::variant<std::monostate, WatchTerms, ReplicasTerms, ScriptTerms> terms = {};
     std::vector<std::string_view> views() const { return args.views(); }
     bool operator==(const Step&) const = default;
   };
@@ -88,13 +114,12 @@ void SetCaller(PartitionCall& call, Caller caller, bool may_span);
 // A call of a peer command whose one argument is a message.
 PartitionCall PeerCallOf(const Command& command, std::string_view message);
 
-// Watches a key for a client of any node. In a transaction the step is a condition without a reply,
-// and `reply` is the result of the original WATCH step. If the key has changed since, the
-// transaction does not run and returns a null array.
-// Outside of a transaction, a step with such a `reply` returns the token 0 if the key has changed.
-PartitionCall::Step WatchStep(int database, std::string_view key, std::string reply);
-// Outside of a transaction, this `reply` promises that the sender will end the watch.
-inline constexpr std::string_view kOwnedWatch = "+";
+// Watches a key for a client of any node, and returns the watch's token. With a token in `terms`,
+// it returns that again, or 0 if the key has changed.
+//
+// In a transaction the step is a condition without a reply. If the key has changed since the token
+// was given, the transaction does not run and returns a null array.
+PartitionCall::Step WatchStep(int database, std::string_view key, WatchTerms terms);
 
 // Parses the result of a WatchStep. Returns the invalid token 0 for any other reply.
 uint64_t WatchTokenIn(std::string_view reply);
@@ -113,7 +138,7 @@ void UseResolvedArguments(Deferred& command);
 
 // Propagates SCRIPT LOAD to another node, or SCRIPT FLUSH if there is no source. The call addresses
 // the node and must not be passed to Run.
-PartitionCall ScriptCall(std::optional<std::string_view> source);
+PartitionCall ScriptCall(std::optional<std::string_view> source, ScriptTerms terms = {});
 bool IsScriptCall(const PartitionCall& call);
 
 // Runs an admitted call on the partition's thread and fills the empty `outcome`. Pass `block` if a

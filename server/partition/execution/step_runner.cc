@@ -243,9 +243,8 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   for (const PartitionCall::Step& step : call.steps) {
     if (step.command != &commands::kWatchKey) continue;
     ++conditions;
-    changed =
-        !partition.watches().IsUnchanged(step.database, step.args[1], WatchTokenIn(step.reply)) ||
-        changed;
+    changed = !partition.watches().IsUnchanged(step.database, step.args[1], *WatchTokenOf(step)) ||
+              changed;
   }
   if (changed) {
     writer.NullArray();

@@ -61,21 +61,6 @@ auto ExtensionOfCopy(auto& copy) {
   return std::tie(copy.size, copy.memory_bytes, copy.hash_seed, copy.note, copy.is_fenced);
 }
 
-template <typename Message>
-void PutMessage(const Message& message, std::string& out) {
-  base::PutFields(message, out);
-  if (message.extended) base::PutFields(Message::Extension(message), out);
-}
-
-template <typename Message>
-Message TakeMessage(base::Reader& in) {
-  Message message;
-  base::TakeFields(in, message);
-  message.extended = !in.AtEnd();
-  if (message.extended) base::TakeFields(in, Message::Extension(message));
-  return message;
-}
-
 bool IsValid(const StepRequest& request) {
   using std::ranges::all_of;
   const LockRequest& lock = request.lock;
@@ -131,12 +116,8 @@ size_t OperationResult::bytes() const {
 }
 
 PartitionCall CallOf(const StepRequest& request) {
-  std::string message;
-  PutMessage(request, message);
-  if (request.kind == StepRequest::Kind::kCommitIf) {
-    if (!request.extended) base::PutFields(StepRequest::Extension(request), message);
-    base::PutFields(request.awaited, message);
-  }
+  std::string message = base::EncodeFields(request);
+  if (request.kind == StepRequest::Kind::kCommitIf) base::PutFields(request.awaited, message);
   if (request.lock.staged) base::PutFields(*request.lock.staged, message);
   return PeerCallOf(RowOfStep(request), message);
 }
@@ -145,7 +126,8 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
   if (call.transaction || call.caller.stale) return std::nullopt;
   const PartitionCall::Step& step = call.steps.front();
   base::Reader in(step.args[1]);
-  auto request = TakeMessage<StepRequest>(in);
+  StepRequest request;
+  base::TakeFields(in, request);
   if (request.kind == StepRequest::Kind::kCommitIf) base::TakeFields(in, request.awaited);
   if (!in.AtEnd()) base::TakeFields(in, request.lock.staged.emplace());
   if (!in.AtEnd() || !IsValid(request) || step.command != &RowOfStep(request)) return std::nullopt;
@@ -158,8 +140,7 @@ std::string EncodeStepReply(const StepReply& reply) {
   size_t reply_bytes = 0;
   for (const std::string& each : reply.replies) reply_bytes += sizeof(uint32_t) + each.size();
   if (reply_bytes > base::kUnreservedBytes) out.reserve(reply_bytes + base::kUnreservedBytes);
-  PutMessage(reply, out);
-  if (!reply.extended) return out;
+  base::PutFields(reply, out);
   for (const KeyCopy& copy : reply.copies) base::PutFields(ExtensionOfCopy(copy), out);
   return out;
 }
@@ -168,10 +149,9 @@ StepReply DecodeStepReply(const Outcome& outcome) {
   const std::string_view reply = outcome.reply;
   if (reply.starts_with('+')) {
     base::Reader in(reply.substr(1));
-    auto decoded = TakeMessage<StepReply>(in);
-    for (KeyCopy& copy : decoded.copies) {
-      if (decoded.extended) base::TakeFields(in, ExtensionOfCopy(copy));
-    }
+    StepReply decoded;
+    base::TakeFields(in, decoded);
+    for (KeyCopy& copy : decoded.copies) base::TakeFields(in, ExtensionOfCopy(copy));
     if (in.AtEnd() && IsValid(decoded)) return decoded;
   }
   if (!outcome.is_error()) {

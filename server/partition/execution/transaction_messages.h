@@ -1,8 +1,5 @@
 // The messages between the coordinator of a transaction and its participants
 // (docs/internals/transactions.md). `Fields` defines their wire format; see base/field_codec.h.
-//
-// An extended message continues with its `Extension`. A message that needs none of those fields
-// omits it.
 #pragma once
 
 #include <compare>
@@ -13,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "discovery/partition_map.h"
 #include "server/call/command.h"
 #include "server/call/key_event.h"
@@ -88,7 +86,7 @@ struct Work {
   int resp_version = 2;
   std::vector<StoredCommand> effects = {};
   std::vector<StoredEvent> events = {};
-  std::vector<TrackedRead> tracked = {};  // An extension. The ledger does not keep it.
+  std::vector<TrackedRead> tracked = {};  // The ledger does not keep it.
 
   bool writes() const;
   size_t bytes() const;  // Estimates the size of its commands and effects.
@@ -112,7 +110,7 @@ struct KeyCopy {
   int64_t expire_at_ms = storage::kNoExpiry;
   uint32_t access = 0;
   std::string value = {};  // See storage::EncodeValue. Empty if it was left out.
-  // The extension:
+  // EncodeStepReply appends the rest.
   uint64_t size = 0;  // See storage::Item::value_size.
   uint64_t memory_bytes = 0;
   uint64_t hash_seed = 0;  // The partition's, so that a cursor of SSCAN also holds for the copy.
@@ -224,7 +222,7 @@ struct LockRequest {
   std::vector<StoredCommand> probes = {};  // Reads that leave no trace in statistics or events.
   std::vector<WantedCopy> copies = {};
   std::vector<int> listed = {};  // All keys of these databases are copied, without values.
-  // The extension:
+  // StepRequest encodes the rest.
   std::vector<ValuePiece> pieces = {};
   std::vector<Trial> trials = {};
   int64_t now_ms = 0;            // For the trials.
@@ -232,7 +230,7 @@ struct LockRequest {
   // Once the reply is this large, the remaining values, pieces and operations are left out.
   // Probes of sizes stop at the larger of this and kCombinedReplyBytesMax.
   uint64_t reply_bytes_max = 0;
-  std::optional<StagedPiece> staged = {};  // If it is set, it follows the extension.
+  std::optional<StagedPiece> staged = {};  // If it is set, it ends the message.
 
   static auto Fields(auto& self) {
     return std::tie(self.claim, self.watches, self.probes, self.copies, self.listed);
@@ -259,7 +257,7 @@ struct StepRequest {
     // decision is conditional.
     kResolve,
     kForget,  // Drops outcomes, and ends the watches in `lock`.
-    // Both at once if the keys are free, and otherwise neither. Needs call format 3.
+    // Both at once if the keys are free, and otherwise neither.
     kLockAndPrepare,
     // The rest commits in one round, and needs Feature::kCommits.
     kCommitIf,  // Prepares the deciding partition, and commits if all of `awaited` prepare too.
@@ -275,19 +273,16 @@ struct StepRequest {
   LockRequest lock = {};
   Work work = {};
   uint32_t decider = 0;                    // For kPrepare.
-  discovery::SlotEpoch decider_epoch = 0;  // An extension; see Overdue.
+  discovery::SlotEpoch decider_epoch = 0;  // See Overdue.
   // For kCommit and kFinish: the outcome must be kept until these partitions have finished.
   std::vector<uint32_t> prepared = {};
-  std::vector<WritingPartition> awaited = {};  // For kCommitIf. It follows the extension.
+  std::vector<WritingPartition> awaited = {};  // For kCommitIf. It follows `Fields`.
   std::vector<TransactionId> forgotten = {};   // For kForget.
-  bool extended = false;
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.id, self.ticket, self.rank, self.lock_ttl_ms, self.lock,
-                    self.work, self.decider, self.prepared, self.forgotten);
-  }
-  static auto Extension(auto& self) {
-    return std::tie(self.lock.pieces, self.lock.trials, self.lock.now_ms, self.lock.small_bytes_max,
+                    self.work, self.decider, self.prepared, self.forgotten, base::kMayEnd,
+                    self.lock.pieces, self.lock.trials, self.lock.now_ms, self.lock.small_bytes_max,
                     self.lock.reply_bytes_max, self.work.tracked, self.decider_epoch);
   }
 };
@@ -311,7 +306,6 @@ struct StepReply {
 
   Outcome::Status failure = Outcome::Status::kRefused;  // With kFailed. It is not encoded.
 
-  bool extended = false;
   std::vector<ValuePiece> pieces = {};
   std::vector<TrialResult> trials = {};
   uint64_t hits = 0;  // Of the commands. The participant has not counted them.
@@ -319,13 +313,9 @@ struct StepReply {
 
   bool ok() const { return status == Status::kOk; }
   size_t value_bytes() const;  // Estimates the size of the copies, pieces and trials.
-  // The extensions of the copies follow it.
-  static auto Extension(auto& self) {
-    return std::tie(self.pieces, self.trials, self.hits, self.misses);
-  }
   static auto Fields(auto& self) {
     return std::tie(self.status, self.error, self.ticket, self.event_classes, self.copies,
-                    self.replies);
+                    self.replies, base::kMayEnd, self.pieces, self.trials, self.hits, self.misses);
   }
 };
 

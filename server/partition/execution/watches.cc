@@ -72,7 +72,7 @@ void Watches::Continue(const std::vector<WatchToken>& watches, bool owned) {
 
 // The effect is
 //   exists | kWatchHandoverKey | WatchHandover
-// Older versions take it for another node's receipt, and skip it.
+// It has the shape of a receipt, so it changes no key, and other readers of the log skip it.
 void Watches::LogHandover(raft::NodeId successor, OpenEntry& entry) const {
   constexpr size_t kBytesMax = 4 << 20;
   WatchHandover handover{.successor = successor};

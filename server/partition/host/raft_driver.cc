@@ -39,6 +39,8 @@ void RaftDriver::Start(const raft::Replica::Restored& restored, raft::Transport&
 void RaftDriver::OnMessage(raft::NodeId from, const raft::Message& message) {
   if (const auto* reply = std::get_if<raft::SnapshotReply>(&message)) {
     snapshots_.OnReply(from, *reply);
+  } else if (const auto* request = std::get_if<raft::SnapshotRequest>(&message)) {
+    snapshots_.OnFollowerShort(from, request->free_bytes);
   }
   entry_.Seal();
   // The core needs a time from after the message arrived (core.h). With a time from before a pause,

@@ -136,7 +136,7 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
 
 StepReply Participant::Lock(const StepRequest& request, const PartitionCall& call) {
   const LockRequest& wanted = request.lock;
-  StepReply reply{.event_classes = partition_.notifier().event_classes(), .extended = true};
+  StepReply reply{.event_classes = partition_.notifier().event_classes()};
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose()) {
     reply.error = MakeRoom(wanted.claim.keys.size());
@@ -329,7 +329,7 @@ StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
   std::optional<ArgumentBorrower> borrower;
   if (holder.decider && IsWorthBorrowing(partition_, work))
     partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
-  StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes), .extended = true};
+  StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes)};
   partition_.entry().set_borrower(nullptr);
   reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
   reply.misses = std::exchange(counts.misses, before.misses) - before.misses;

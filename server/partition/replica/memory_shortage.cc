@@ -238,10 +238,9 @@ bool MemoryShortage::Tick(Activity activity) {
   const bool tries = !activity.loads && HasWholeLog() && (has_more_memory || has_less_data);
   if (state_.leader() != raft::kNobody && !state_.IsLeader()) {
     environment_.transport.Send(
-        state_.leader(), raft::SnapshotReply{.term = state_.term(),
-                                             .transfer = kNoTransfer,
-                                             .sequence = tries ? 0 : free_bytes - free_bytes / 16,
-                                             .accepted = false});
+        state_.leader(),
+        raft::SnapshotRequest{.term = state_.term(),
+                              .free_bytes = tries ? 0 : free_bytes - free_bytes / 16});
   }
   if (!tries) return false;
   has_new_omission_ = false;

@@ -21,10 +21,6 @@ namespace server {
 
 class MemoryShortage {
  public:
-  // The SnapshotReply of this transfer, which never exists, tells the leader of a shortage. Its
-  // sequence is the size of a keyspace that would fit. Older versions ignore it.
-  static constexpr uint64_t kNoTransfer = UINT64_MAX;
-
   // `saver` is null without a checkpoint store.
   MemoryShortage(HostStatus& status, Partition& partition, CheckpointSaver* saver,
                  const HostEnvironment& environment);

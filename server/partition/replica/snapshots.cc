@@ -186,7 +186,6 @@ void Snapshots::OnSent(raft::NodeId follower, bool ok) {
 }
 
 void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
-  if (reply.transfer == MemoryShortage::kNoTransfer) return OnFollowerShort(from, reply.sequence);
   if (sender_ && sender_->follower() == from) sender_->OnReply(reply);
 }
 
@@ -228,11 +227,9 @@ void Snapshots::SetRepair(bool wants_snapshot) {
   }
   if (state_.monotonic_ms() < ask_again_ms_) return;
   ask_again_ms_ = state_.monotonic_ms() + kAskEveryMs;
-  transport_.Send(state_.leader(),
-                  raft::SnapshotReply{.term = state_.term(),
-                                      .transfer = MemoryShortage::kNoTransfer,
-                                      .sequence = wants_repair_ && !loading() ? UINT64_MAX : 0,
-                                      .accepted = false});
+  transport_.Send(state_.leader(), raft::SnapshotRequest{
+                                       .term = state_.term(),
+                                       .free_bytes = wants_repair_ && !loading() ? UINT64_MAX : 0});
   status_.RequestFlush();
 }
 

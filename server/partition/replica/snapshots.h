@@ -32,6 +32,7 @@ class Snapshots {
   // The leader's side.
   void SendTo(raft::NodeId follower, bool is_repair = false);
   void OnReply(raft::NodeId from, const raft::SnapshotReply& reply);
+  void OnFollowerShort(raft::NodeId follower, uint64_t free_bytes);  // See raft::SnapshotRequest.
   void OnLinkBroken(raft::NodeId node);
   // Returns true if the follower on that node can continue from its own checkpoint.
   bool OnOffered(raft::NodeId node, const raft::Position& position);
@@ -71,7 +72,6 @@ class Snapshots {
   bool MayNeedSnapshot(raft::NodeId follower) const;
   bool IsMove(raft::NodeId follower) const;
   void OnSent(raft::NodeId follower, bool ok);
-  void OnFollowerShort(raft::NodeId follower, uint64_t free_bytes);
   raft::Index UselessUpTo() const;
   void DropFinishedSender();
   void RetryUnserved();

@@ -84,9 +84,8 @@ bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& hea
       sent_scripts_[to].Complete(partition, call, loop_.shared().scripts.library);
   // The peer keeps a source even if it refuses or delays the call. Nothing awaits the reply.
   const auto send_source = [&](const scripting::Library::EntryPtr& script) {
-    const uint64_t id = script->loaded ? 0 : kEvictableScriptId;
-    return peers_.SendCall(to, partition, {raft::kNobody, header.shard, kScriptAttempt, id},
-                           ScriptCall(*script->source));
+    return peers_.SendCall(to, partition, {raft::kNobody, header.shard, kScriptAttempt, /*id=*/0},
+                           ScriptCall(*script->source, {.is_evictable = !script->loaded}));
   };
   const bool sent =
       std::ranges::all_of(completed.sources, send_source) &&

@@ -4,28 +4,30 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/request_copies.h"
 #include "server/partition/host/reply_congestion.h"
 #include "server/scripting/library.h"
-#include "server/shard/peers/sent_scripts.h"
 
 namespace server {
 namespace {
 
 // A client of another node has sent SCRIPT LOAD or SCRIPT FLUSH.
-void ApplyScriptCall(const PartitionCall& call, uint64_t id, scripting::Library& library) {
+void ApplyScriptCall(const PartitionCall& call, scripting::Library& library) {
   using Origin = scripting::Library::Origin;
   const base::PackedStrings& sources = call.steps.front().args;
   if (sources.empty()) return library.Forget();
+  const bool is_evictable = std::get<ScriptTerms>(call.steps.front().terms).is_evictable;
   for (const std::string_view source : sources) {
     library.Add(scripting::Digest(source).hex(), std::make_shared<const std::string>(source),
-                id == kEvictableScriptId ? Origin::kEval : Origin::kLoad);
+                is_evictable ? Origin::kEval : Origin::kLoad);
   }
 }
 
@@ -42,20 +44,20 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
   std::optional<PartitionCall> call = DecodePartitionCall(payload);
-  const bool has_origin = call && call->origin && !call->origin->only_client;
-  const auto answer = [this, from, partition, header, has_origin](Outcome outcome) {
+  const auto answer = [this, from, partition, header](Outcome outcome) {
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)
       refused_calls_.Refused(header, partition);
     if (outcome.status == Outcome::Status::kNotLeader) redirected_ms_ = loop_.monotonic_ms();
     counts_.Flush(from);
-    peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome), has_origin));
+    peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome)));
   };
   if (payload.empty())
     return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
   if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (IsScriptCall(*call)) {
-    ApplyScriptCall(*call, header.id, loop_.shared().scripts.library);
+    ReadHeaderOf040(header, *call);
+    ApplyScriptCall(*call, loop_.shared().scripts.library);
     return answer(Outcome::Replied(commands::OkReply()));
   }
   if (!call->user.empty()) {

@@ -16,9 +16,6 @@
 
 namespace server {
 
-// The call id of a source that the peer may evict.
-inline constexpr uint64_t kEvictableScriptId = UINT64_MAX;
-
 class SentScripts {
  public:
   struct Completion {

@@ -381,9 +381,6 @@ void SpanningTransaction::AnswerCommitted() {
 PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest request) {
   request.id = id_;
   request.ticket = shares_[partition].ticket;
-  const bool locks = request.kind == Kind::kLock || request.kind == Kind::kLockAndPrepare;
-  const bool tracks = client_.call->caller.tracker && !request.work.tracked.empty();
-  request.extended = locks || tracks || request.decider_epoch != 0;
   return CallOf(request);
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/protocol_version.h"
+#include "server/transfer/backup/export_040.h"
 
 namespace server {
 namespace {
@@ -54,21 +56,32 @@ bool ExportCalls::Send(const ExportRequest& request, const AskAttempt& to) {
   // One late heartbeat must not end a long transfer.
   const bool is_doubtful = peer == nullptr || !peer->connected || peer->suspected;
   if (is_doubtful && to.silent_ms > kExportLimits.resend_ms / 2) return false;
-  home_.peers().Send(to.node, PeerFrame::kExport, EncodeExportFrame(to.id, request));
+  home_.peers().Send(to.node, PeerFrame::kExport,
+                     topology.protocol_version <= kProtocolOf040
+                         ? EncodeExportFor040(to.id, request)
+                         : base::EncodeFields(ExportForm::kRequest, to.id, request));
   return true;
 }
 
 void ExportCalls::OnFrame(raft::NodeId from, std::string_view payload) {
   base::Reader in(payload);
-  const bool is_reply = in.TakeBool();
+  const auto form = in.Take<ExportForm>();
   const auto id = in.Take<uint64_t>();
   const std::string_view message = in.TakeBytes(in.rest());
   if (!in.ok()) return;
-  if (is_reply) {
+  if (form == ExportForm::kReply) {
     if (auto reply = base::DecodeKnownFields<ExportReply>(message))
       OnReply(from, id, std::move(*reply));
-  } else if (const auto request = base::DecodeKnownFields<ExportRequest>(message)) {
-    home_.peers().Send(from, PeerFrame::kExport, EncodeExportFrame(id, serve_(*request)));
+  } else if (form == ExportForm::kRequest) {
+    if (const auto request = base::DecodeKnownFields<ExportRequest>(message)) {
+      home_.peers().Send(from, PeerFrame::kExport,
+                         base::EncodeFields(ExportForm::kReply, id, serve_(*request)));
+    }
+  } else if (form == kExportReplyOf040) {
+    if (auto reply = DecodeExportReplyOf040(message)) OnReply(from, id, std::move(*reply));
+  } else if (form == kExportRequestOf040) {
+    if (const auto request = DecodeExportRequestOf040(message))
+      home_.peers().Send(from, PeerFrame::kExport, EncodeExportFor040(id, serve_(*request)));
   }
 }
 

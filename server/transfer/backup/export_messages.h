@@ -31,16 +31,16 @@ struct ExportedPart {
 
   uint32_t partition = 0;
   discovery::SlotEpoch epoch = 0;
-  raft::Index index = 0;  // Of the checkpoint, or of the entry before `entries`.
-  // A checkpoint's hash seed. For kEntries, the term of the last entry, or 0 if it is unknown.
-  uint64_t seed_or_term = 0;
+  raft::Index index = 0;   // Of the checkpoint, or of the entry before `entries`.
+  uint64_t hash_seed = 0;  // Of the checkpoint.
+  raft::Term term = 0;     // For kEntries: that of the last entry, or 0 if it is unknown.
   // For kEntries. A new feed has no index yet, and begins in `epoch`.
   Feed feed = Feed::kNew;
   bool has_slots = false;
   std::vector<ExportedEntry> entries = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.partition, self.epoch, self.index, self.seed_or_term, self.feed,
+    return std::tie(self.partition, self.epoch, self.index, self.hash_seed, self.term, self.feed,
                     self.has_slots, self.entries);
   }
 };
@@ -80,11 +80,9 @@ struct ExportReply {
   static auto Fields(auto& self) { return std::tie(self.status, self.bytes, self.parts); }
 };
 
-// The payload:  is_reply u8 | id u64 | request or reply
-template <typename Message>
-std::string EncodeExportFrame(uint64_t id, const Message& message) {
-  return base::EncodeFields(std::is_same_v<Message, ExportReply>, id, message);
-}
+// The payload:  form u8 | id u64 | request or reply
+// See export_040.h for the forms 0 and 1.
+enum class ExportForm : uint8_t { kRequest = 2, kReply };
 
 // A source drops a snapshot or a feed that no request has named for this long.
 inline constexpr uint64_t kExportKeptMs = 20'000;

@@ -10,7 +10,7 @@ RemoteRows::RemoteRows(const ExportedPart& part, Fetch fetch,
                        std::shared_ptr<ExportProgress> progress)
     : fetch_(std::move(fetch)), progress_(std::move(progress)) {
   info_.snapshot.last.index = part.index;
-  info_.hash_seed = part.seed_or_term;
+  info_.hash_seed = part.hash_seed;
 }
 
 storage::Result<std::optional<storage::CheckpointRow>> RemoteRows::Next() {

@@ -51,7 +51,7 @@ ExportReply SnapshotSource::Serve(const ExportRequest& request) {
   for (const auto& [partition, part] : snapshot->parts) {
     if (!part.rows) continue;
     reply.parts.push_back(
-        {.partition = partition, .index = part.cut.index, .seed_or_term = part.rows->hash_seed});
+        {.partition = partition, .index = part.cut.index, .hash_seed = part.rows->hash_seed});
   }
   return reply;
 }

@@ -63,7 +63,7 @@ class FeedSource::Buffer final : public FeedSink {
     while (!entries_.empty() && dropped_ < has) DropFirst();
     ExportedPart part{.partition = wanted.partition, .index = has, .feed = state_};
     if (has != dropped_) return part;
-    if (wanted.feed == ExportedPart::Feed::kNew) part.seed_or_term = start_term_;
+    if (wanted.feed == ExportedPart::Feed::kNew) part.term = start_term_;
     if (!entries_.empty()) part.feed = ExportedPart::Feed::kRunning;  // They precede the gap.
     for (const raft::Entry& entry : entries_) {
       if (room <= 0 && !part.entries.empty()) break;
@@ -73,7 +73,7 @@ class FeedSource::Buffer final : public FeedSink {
       }
       room -= static_cast<int64_t>(sizeof entry + entry.payload_bytes());
       part.entries.push_back({entry.kind, entry.payload ? *entry.payload : std::string()});
-      part.seed_or_term = entry.term;
+      part.term = entry.term;
     }
     return part;
   }
@@ -130,7 +130,7 @@ std::shared_ptr<FeedSource::Buffer> FeedSource::Start(uint64_t reader, const Exp
     if (!index) return buffer->OnGap();
     // A partition that has restarted without its majority has other entries at the same indexes.
     const raft::Term term = host->state().TermAt(*index).value_or(0);
-    if (wanted.seed_or_term != 0 && wanted.seed_or_term != term) return buffer->OnGap();
+    if (wanted.term != 0 && wanted.term != term) return buffer->OnGap();
     buffer->OnStarted({term, *index});
     host->partition().feed().Start(reader, *index, buffer);
     host->partition().feed().OnCommitted(host->core().log(), host->partition().commit());

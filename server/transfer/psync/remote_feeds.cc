@@ -65,11 +65,11 @@ void RemoteFeeds::OnPart(Feed& feed, ExportedPart part) {
   if (part.feed != ExportedPart::Feed::kRunning) return;
   if (std::exchange(position.feed, part.feed) == ExportedPart::Feed::kNew) {
     position.index = part.index;
-    position.seed_or_term = part.seed_or_term;
+    position.term = part.term;
     events_.on_started(part.partition, part.index);
   }
   if (part.entries.empty() || part.index != position.index) return;
-  position.seed_or_term = part.seed_or_term;
+  position.term = part.term;
   std::vector<raft::Entry> entries;
   for (ExportedEntry& each : part.entries) {
     raft::Entry& entry = entries.emplace_back(raft::Entry{0, ++position.index, each.kind, nullptr});

@@ -11,6 +11,7 @@ endforeach()
 
 # These are skipped without RELEASED_SERVER: see tests/run install released.
 loom_test(upgrade.views 600 tests/run tests/system/replicated/test_upgrade_views.py ${server})
+loom_test(upgrade.messages 600 tests/run tests/system/replicated/test_upgrade_messages.py ${server})
 loom_test(upgrade.mixed 600 tests/run tests/system/replicated/test_upgrade.py ${server})
 loom_test(upgrade.chain 600 tests/run tests/system/replicated/test_upgrade_chain.py ${server})
 

@@ -449,12 +449,17 @@ TEST_CASE("partition call: what is encoded is what is decoded") {
   CHECK(DecodePartitionCall(bytes) == transaction);
   CHECK(transaction.strictest()->name == "incr");
 
-  transaction.steps = {WatchStep(1, "a", ":7\r\n"), {nullptr, {}, 0, "+PONG\r\n"}};
+  transaction.steps = {WatchStep(1, "a", {7, true}), {nullptr, {}, 0, "+PONG\r\n"}};
   bytes.clear();
   Encode(transaction, bytes);
   CHECK(DecodePartitionCall(bytes) == transaction);
 
-  PartitionCall question = ReplicasCall(12345678901);
+  const PartitionCall script = ScriptCall("return 1", {.is_evictable = true});
+  bytes.clear();
+  Encode(script, bytes);
+  CHECK(DecodePartitionCall(bytes) == script);
+
+  PartitionCall question = ReplicasCall(12345678901, /*goal=*/2);
   bytes.clear();
   Encode(question, bytes);
   CHECK(DecodePartitionCall(bytes) == question);

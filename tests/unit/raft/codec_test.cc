@@ -37,6 +37,7 @@ std::vector<Message> OneOfEach() {
                     .bytes = Bytes("bytes"),
                     .done = true},
       SnapshotReply{.term = 29, .transfer = 30, .sequence = 32, .accepted = true},
+      SnapshotRequest{.term = 35, .free_bytes = 36},
   };
 }
 

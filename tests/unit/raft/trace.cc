@@ -60,6 +60,9 @@ struct Fields {
   std::string operator()(const SnapshotReply& m) const {
     return "SnapshotReply" + Number("term", m.term) + Flag(m.accepted, " accepted", " refused");
   }
+  std::string operator()(const SnapshotRequest& m) const {
+    return "SnapshotRequest" + Number("term", m.term);
+  }
 };
 
 }  // namespace

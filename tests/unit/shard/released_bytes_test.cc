@@ -1,14 +1,17 @@
-// The bytes that nodes of 0.3.0 send and expect.
+// The bytes that nodes of 0.4.0 send and expect.
 #include <doctest/doctest.h>
 
 #include <cmath>
 
+#include "raft/codec.h"
 #include "server/api/ask_peers.h"
+#include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/cluster/relay.h"
 #include "server/commands/overview/overview_api.h"
 #include "server/sampling/key_report.h"
 #include "server/shard/replicas/sync_requests.h"
-#include "server/transfer/backup/export_messages.h"
+#include "server/transfer/backup/export_040.h"
 
 namespace server {
 namespace {
@@ -28,10 +31,65 @@ std::string U64(auto... numbers) { return Wire<uint64_t>(numbers...); }
 TEST_CASE("released bytes: log sync and export") {
   CHECK(base::EncodeFields(SyncFrame{true, 2, 3, 4, 5}) ==
         U8(1) + U32(2) + U64(3) + U32(4) + U64(5));
-  CHECK(EncodeExportFrame(9, ExportRequest{ExportRequest::Kind::kRows, 4, {}, {5, 6}, 7}) ==
+  CHECK(EncodeExportFor040(9, ExportRequest{ExportRequest::Kind::kRows, 4, {}, {5, 6}, 7}) ==
         U8(0) + U64(9) + U8(3) + U64(4) + U32(0) + U64(5, 6, 7));
-  CHECK(EncodeExportFrame(9, ExportReply::Failed("no")) ==
+  CHECK(EncodeExportFor040(9, ExportReply::Failed("no")) ==
         U8(1) + U64(9) + U8(2) + U32(2) + "no" + U32(0));
+}
+
+TEST_CASE("released bytes: an exported part has one field for the hash seed and the term") {
+  const std::string reply = U8(0) + U32(0, 1, 2, 3) + U64(4, 5) + U8(0, 0) + U32(0);
+  for (const ExportedPart& part : {ExportedPart{2, 3, 4, 5, 0}, ExportedPart{2, 3, 4, 0, 5}})
+    CHECK(EncodeExportFor040(9, ExportReply{.parts = {part}}) == U8(1) + U64(9) + reply);
+  CHECK(DecodeExportReplyOf040(reply).value().parts.at(0).hash_seed == 5);
+  CHECK(DecodeExportReplyOf040(reply).value().parts.at(0).term == 5);
+  CHECK_FALSE(DecodeExportReplyOf040(reply.substr(0, reply.size() - 1)));
+}
+
+TEST_CASE("released bytes: the steps of a call that are no commands") {
+  const auto text = [](const std::string& bytes) { return U32(bytes.size()) + bytes; };
+  const auto watch = [](WatchTerms terms) {
+    PartitionCall call;
+    call.steps.push_back(WatchStep(1, "k", terms));
+    return call;
+  };
+  const std::pair<PartitionCall, std::string> forms[] = {
+      {watch({}), U8(2, 1) + text("k") + text("")},
+      {watch({.is_owned = true}), U8(2, 1) + text("k") + text("+")},
+      {watch({.token = 7}), U8(2, 1) + text("k") + text(":7\r\n")},
+      {ScriptCall("source"), U8(3, 1) + text("source")},
+      {ScriptCall(std::nullopt), U8(3, 0)},
+      {ReplicasCall(12, 2), U8(4) + text("12 2")},
+  };
+  const std::string head = U8(0, 2) + U32(1);
+  for (const auto& form : forms) {
+    std::string bytes;
+    Encode(form.first, std::nullopt, kProtocolOf040, bytes);
+    CHECK(bytes == head + form.second);
+    CHECK(DecodePartitionCall(bytes) == form.first);
+  }
+  CHECK(DecodePartitionCall(head + U8(4) + text("12")) == ReplicasCall(12));
+
+  const PartitionCall evictable = ScriptCall("source", {.is_evictable = true});
+  const CallHeader header = HeaderFor040({}, evictable);
+  CHECK(header.id == UINT64_MAX);
+  PartitionCall received = ScriptCall("source");
+  ReadHeaderOf040(header, received);
+  CHECK(received == evictable);
+}
+
+TEST_CASE("released bytes: a request for a snapshot is a reply to no transfer") {
+  raft::Message message = raft::SnapshotRequest{.term = 7, .free_bytes = 8};
+  ConvertFor040(message);
+  std::string bytes;
+  raft::Encode(message, bytes);
+  CHECK(bytes == U8(10) + U64(7, UINT64_MAX, 8) + U8(0));
+  ConvertFrom040(message);
+  CHECK(std::get<raft::SnapshotRequest>(message).free_bytes == 8);
+
+  raft::Message repair = raft::Decode(U8(10) + U64(7, UINT64_MAX, UINT64_MAX) + U8(0)).value();
+  ConvertFrom040(repair);
+  CHECK(std::get<raft::SnapshotRequest>(repair).free_bytes == 0);
 }
 
 TEST_CASE("released bytes: relayed questions and answers") {

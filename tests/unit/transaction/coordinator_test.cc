@@ -292,7 +292,7 @@ TEST_CASE("coordinator: a command that needs no replies is answered once") {
 
 TEST_CASE("coordinator: it ends the watches of partitions that only read") {
   PartitionCall call = CallWith({"incr b", "incr b"});
-  call.steps.push_back(WatchStep(0, "a", ":7\r\n"));
+  call.steps.push_back(WatchStep(0, "a", {.token = 7}));
   Coordinated run(call);
   for (const Sent kind : {Sent::kLock, Sent::kLock, Sent::kRead}) run.Grant(kind);
   run.Grant(Sent::kCommit, {.replies = {":1\r\n", ":2\r\n"}});

@@ -49,7 +49,9 @@ TEST_CASE("steps: a request survives the way to another node") {
 
 TEST_CASE("steps: a request that is cut or too long is refused") {
   const std::string bytes = base::EncodeFields(FullRequest());
-  for (size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(Received(bytes.substr(0, size)));
+  const size_t optional_bytes = 40;  // Those after kMayEnd, which 0.4.0 may leave out.
+  for (size_t size = 0; size < bytes.size(); ++size)
+    CHECK(Received(bytes.substr(0, size)).has_value() == (size == bytes.size() - optional_bytes));
   CHECK_FALSE(Received(bytes + '\0'));
   CHECK_FALSE(base::DecodeFields<Claim>("\xff\xff\xff\xff"));  // Four billion keys, and no bytes.
 }
@@ -61,14 +63,14 @@ TEST_CASE("steps: damaged bytes are refused or mean exactly what they say") {
     std::string bytes = base::EncodeFields(FullRequest());
     bytes[random.Below(bytes.size())] = static_cast<char>(random.Next());
     const std::optional<StepRequest> request = Received(bytes);
-    CHECK((!request || base::EncodeFields(*request) == bytes));
+    CHECK((!request || base::EncodeFields(*request).starts_with(bytes)));
   }
 }
 
 TEST_CASE(
     "steps: a trial that leaves its key's database, or writes under a read lock, is refused") {
   const auto is_accepted = [](const StoredCommand& command, bool writes) {
-    StepRequest request{.id = {1, 2}, .lock = {.claim = {.writes = writes}}, .extended = true};
+    StepRequest request{.id = {1, 2}, .lock = {.claim = {.writes = writes}}};
     request.lock.trials.push_back({.of = {0, "a", 1}, .operations = {{command}}});
     const std::optional<StepRequest> received = StepRequestOf(CallOf(request));
     return received && received->lock.trials.at(0).operations.at(0).command == command;

@@ -60,7 +60,7 @@ int RankOf(Type type) {
 
 Matcher::Matcher(Contents& contents, const queries::Query& query, const queries::TextCounts* sums)
     : contents_(contents),
-      options_(query.extras.newer),
+      options_(query.extras),
       counts_{.documents = contents.documents.size(), .words = contents.terms.total_words()},
       sums_(sums != nullptr ? *sums : counts_),
       scorer_(contents, query.extras, sums_),
@@ -69,7 +69,8 @@ Matcher::Matcher(Contents& contents, const queries::Query& query, const queries:
   if (scorer_.counts_distances())
     score_work_ +=
         4 * score_work_ + kNormWork * counts_.words / std::max<uint64_t>(counts_.documents, 1);
-  has_exact_sums_ = sums_.matches.size() == counts_.matches.size() + exact_counts_.size() + 1;
+  has_exact_sums_ =
+      sums != nullptr && sums->matches.size() == counts_.matches.size() + exact_counts_.size();
   for (std::vector<const Node*> pending = {&root_}; !pending.empty();) {
     const Node* node = pending.back();
     pending.pop_back();
@@ -82,7 +83,6 @@ Matcher::Matcher(Contents& contents, const queries::Query& query, const queries:
 queries::TextCounts Matcher::CountTerms() const {
   queries::TextCounts all = counts_;
   all.matches.insert(all.matches.end(), exact_counts_.begin(), exact_counts_.end());
-  all.matches.push_back(all.documents);
   return all;
 }
 

@@ -91,7 +91,7 @@ class Matcher {
   double Spread(const Node& node, Doc doc);
 
   Contents& contents_;
-  const queries::Extras::Newer& options_;
+  const queries::Extras& options_;
   queries::TextCounts counts_;          // With the first part of its `matches`.
   std::vector<uint64_t> exact_counts_;  // The second part.
   const queries::TextCounts& sums_;

@@ -153,7 +153,7 @@ class Explainer {
 }  // namespace
 
 Result<std::vector<std::string>> Explain(const Schema& schema, const Query& query) {
-  return Explainer(schema, query.extras.newer.language).Run(query);
+  return Explainer(schema, query.extras.language).Run(query);
 }
 
 }  // namespace server::queries

@@ -1,7 +1,4 @@
-// The options of a query for which a step has no fields.
-//
-// They travel as the last parameter, where version 0.3.0 expects them. Its name is empty, and no
-// query can refer to it.
+// The options of a command that change how its query matches, scores and shows documents.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +7,6 @@
 #include <string_view>
 #include <tuple>
 #include <vector>
-
-#include "base/field_codec.h"
 
 namespace server::queries {
 
@@ -73,21 +68,13 @@ struct Extras {
   bool shows_sort_field = false;  // It precedes the other fields of Selection::loads_all.
   // The index of a field. The keys of the hits are then the tags that the matches have in it.
   std::optional<uint32_t> lists_tags = {};
-
-  // Version 0.3.0 refuses these, so QueryText::Attach leaves them out while they are the defaults.
-  struct Newer {
-    std::string language = {};  // Of the query's words. Empty: that of the index.
-    bool scores_tags = true;
-
-    bool operator==(const Newer&) const = default;
-    static auto Fields(auto& self) { return std::tie(self.language, self.scores_tags); }
-  };
-  Newer newer = {};
+  std::string language = {};  // Of the query's words. Empty: that of the index.
+  bool scores_tags = true;
 
   static auto Fields(auto& self) {
     return std::tie(self.ranges, self.proximity, self.scoring, self.tanh_factor, self.highlight,
-                    self.summary, self.shows_sort_field, self.lists_tags, base::kMayEnd,
-                    self.newer);
+                    self.summary, self.shows_sort_field, self.lists_tags, self.language,
+                    self.scores_tags);
   }
 };
 

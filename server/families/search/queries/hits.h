@@ -90,8 +90,7 @@ inline bool Precedes(Order order, const Hit& a, const Hit& b) {
 struct TextCounts {
   uint64_t documents = 0;
   uint64_t words = 0;
-  // The documents with each word's stem | those with each exact word and tag | `documents` again.
-  // Without the last sum, version 0.3.0 would score no exact words or tags.
+  // The documents with each word's stem, and then those with each exact word and tag.
   std::vector<uint64_t> matches = {};
 
   static auto Fields(auto& self) { return std::tie(self.documents, self.words, self.matches); }

@@ -98,12 +98,12 @@ class QueryParser {
 
  private:
   void ReadExtras(Query& query) {
-    if (text_.parameters.empty() || !text_.parameters.back().name.empty()) return;
-    std::optional<Extras> extras = base::DecodeFields<Extras>(text_.parameters.back().value);
-    if (!extras || extras->scoring > Scoring::kOldBm25 ||
-        (!extras->newer.language.empty() && !Stemmer::Knows(extras->newer.language)))
+    const Extras& extras = text_.extras;
+    if (extras.scoring > Scoring::kOldBm25 ||
+        (!extras.language.empty() && !Stemmer::Knows(extras.language)))
       return in_.Fail("ERR The query has options that this node's version lacks");
-    query.extras = std::move(*extras);
+    query.extras = extras;
+    if (extras.ranges.empty()) return;
     Junction all(Condition::Type::kAll);
     all.Add(std::move(query.filter));
     for (const RangeOption& range : query.extras.ranges)
@@ -405,14 +405,6 @@ void CollectDistanceNames(const Condition& condition, std::vector<std::string>& 
 }
 
 }  // namespace
-
-void QueryText::Attach(const Extras& extras) {
-  std::string bytes = base::EncodeFields(extras);
-  if (bytes == base::EncodeFields(Extras())) return;
-  if (extras.newer == Extras::Newer())
-    bytes.resize(bytes.size() - base::EncodeFields(extras.newer).size());
-  parameters.push_back({"", std::move(bytes)});
-}
 
 bool Query::HasText() const {
   return ContainsType(filter, Condition::Type::kWord) ||

@@ -26,11 +26,11 @@ struct QueryText {
   uint32_t dialect = 1;
   bool verbatim = false;                    // Words do not match by their stems.
   std::vector<std::string> in_fields = {};  // The text fields for words that name none. Empty: all.
-
-  void Attach(const Extras& extras);  // Once, after the last parameter.
+  Extras extras = {};
 
   static auto Fields(auto& self) {
-    return std::tie(self.text, self.parameters, self.dialect, self.verbatim, self.in_fields);
+    return std::tie(self.text, self.parameters, self.dialect, self.verbatim, self.in_fields,
+                    self.extras);
   }
 };
 
