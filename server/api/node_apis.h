@@ -110,6 +110,7 @@ class MembershipApi {
 // How far the cluster is from the state that its registry describes.
 struct RegistryStatus {
   uint64_t revision = 0;          // The newest that this node knows, or 0.
+  uint32_t protocol_version = 0;  // That of this revision.
   uint64_t lost_replicas = 0;     // This node's replicas that wait to be restored.
   uint64_t unsettled_groups = 0;  // Groups that are not known to have the wanted members.
   uint64_t slot_moves = 0;        // Those that are planned or still wanted.

@@ -85,8 +85,7 @@ struct ShardState {
   MigrationHolds migrations = {};
   // cluster-require-full-coverage is on, and a partition has lacked a leader for too long.
   bool cluster_is_down = false;
-  bool log_memory_full = false;            // See NodeLimits::slows_clients.
-  FeatureSet features = kDefaultFeatures;  // Those that the cluster has adopted.
+  bool log_memory_full = false;  // See NodeLimits::slows_clients.
   // Set while a script has occupied this thread for longer than busy-reply-threshold.
   std::optional<scripting::Kind> busy_with = {};
   base::BudgetRef memory;  // The process's.
@@ -94,8 +93,6 @@ struct ShardState {
   bool loading() const { return counters.partitions_loading.load(std::memory_order_relaxed) != 0; }
   bool pauses_clients() const { return pause.active() || !migrations.empty(); }
   bool monitored() const { return counters.monitors.load(std::memory_order_relaxed) != 0; }
-  // Whether all nodes can run transactions across partitions.
-  bool transactions() const { return features.Has(Feature::kTransactions); }
   bool clustered() const { return topology->cluster_enabled; }
   uint32_t partitions() const { return partition_map.partitions(); }
   // Whether connections belong on shard 0, because most commands would cross to that thread.

@@ -10,7 +10,6 @@
 
 #include "discovery/partition_map.h"
 #include "raft/core/types.h"
-#include "server/call/features.h"
 #include "server/call/protocol_version.h"
 
 namespace server {
@@ -37,9 +36,9 @@ struct ClusterNode {
   bool connected = false;
   bool suspected = false;  // This node has not heard from it for too long.
   Unfit unfit = Unfit::kNo;
-  uint64_t memory_level = 0;  // See memory_level.h; 0 without maxmemory.
-  int64_t heard_ms = 0;       // Unix time of its last message; 0: never.
-  FeatureSet lacks = {};      // Empty until it has been heard from.
+  uint64_t memory_level = 0;      // See memory_level.h; 0 without maxmemory.
+  int64_t heard_ms = 0;           // Unix time of its last message; 0: never.
+  uint32_t protocol_version = 0;  // 0 until it has been heard from.
   bool operator==(const ClusterNode&) const = default;
 
   // Whether clients can be sent there. A member's address is unknown until it has been heard from.
@@ -85,13 +84,6 @@ struct Topology {
       if (node.id == id) return &node;
     }
     return nullptr;
-  }
-  bool HasOlderNodes() const {
-    return std::ranges::any_of(nodes, [](const ClusterNode& node) { return !node.lacks.empty(); });
-  }
-  bool AnyNodeLacks(Feature feature) const {
-    return std::ranges::any_of(nodes,
-                               [=](const ClusterNode& node) { return node.lacks.Has(feature); });
   }
 };
 

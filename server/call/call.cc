@@ -204,13 +204,6 @@ base::BudgetRef Call::memory() const {
 bool Call::MayUse(size_t bytes) { return CommandMemory(*this).Check({.used = bytes}); }
 bool Call::MayStore(size_t bytes) { return CommandMemory(*this).Check({.stored = bytes}); }
 
-bool Call::Require(Feature feature) {
-  if (MayLog(feature)) return true;
-  environment_.log->WantFeature(feature);
-  reply.Error(kNotYetAdoptedError);
-  return false;
-}
-
 BlockRequest& Call::Block(std::span<const std::string_view> keys, int64_t timeout_ms,
                           std::span<const std::string_view> as_args) {
   assert(may_block() && !keys.empty());

@@ -20,7 +20,6 @@
 #include "discovery/partition_map.h"
 #include "resp/writer.h"
 #include "server/call/command_runner.h"
-#include "server/call/features.h"
 #include "server/call/key_event.h"
 #include "server/call/key_tap.h"
 #include "storage/keyspace/keyspace.h"
@@ -75,9 +74,7 @@ class EffectLog {
   virtual void Log(int database, std::span<const std::string_view> command) = 0;
   // Returns the remaining capacity of the running command's log entry.
   virtual size_t BytesLeft() const { return SIZE_MAX; }
-  virtual void KeepWatches() {}                                      // See Call::KeepWatches.
-  virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
-  virtual void WantFeature(Feature /*feature*/) {}
+  virtual void KeepWatches() {}  // See Call::KeepWatches.
   // Estimates the memory that logging that many more bytes takes.
   virtual size_t MemoryToLog(size_t bytes) const { return kEffectCopiesInCluster * bytes; }
   virtual bool ReplicasMayHold(size_t /*more_bytes*/) { return true; }
@@ -160,10 +157,7 @@ class Call {
   const int64_t now_ms;
 
   int database() const { return context_.database; }
-  bool has_database(int64_t index) const {
-    return index >= 0 && index < environment_.databases &&
-           (index < storage::kLowDatabases || MayLog(Feature::kDatabases));
-  }
+  bool has_database(int64_t index) const { return index >= 0 && index < environment_.databases; }
   KeyScope scope() const { return context_.scope; }
   bool applying() const { return environment_.applying; }
   // Whether a read may update and log internal data, such as PFCOUNT's cache. False on a follower.
@@ -258,15 +252,6 @@ class Call {
   // keys keep, on all replicas. If they return false, they have replied with an OOM error.
   bool MayUse(size_t bytes);
   bool MayStore(size_t bytes);
-
-  // Whether all replicas can apply effects that need this feature. See also Command::needs.
-  bool MayLog(Feature feature) const {
-    return environment_.log == nullptr || environment_.log->features().Has(feature);
-  }
-
-  // For kFeaturesOnDemand. Unless MayLog, it asks the cluster to adopt the feature, replies with an
-  // error and returns false.
-  bool Require(Feature feature);
 
   // Gives the rest of this call the flag kKeepsWatches, where that depends on the data.
   void KeepWatches() {

@@ -8,8 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "server/call/features.h"
-
 namespace server {
 
 class Call;
@@ -192,9 +190,6 @@ struct Command {
   std::string_view since;    // Redis version.
   std::string_view summary;  // One line.
   std::span<const Command> subcommands = {};
-  // Refused until the cluster has adopted this. A new command needs a feature if older versions
-  // could not apply its effects.
-  Feature needs = Feature::kNone;
   std::string_view granted_as = {};  // It has no ACL right of its own, but needs this command's.
 
   // Whether it has any of these flags.

@@ -12,6 +12,8 @@ inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view kNoMemoryForCommand =
     "OOM The server lacks the memory for this command: do it in smaller steps";
+inline constexpr std::string_view kNotUpgradedError =
+    "ERR This command can be used once all nodes run a version that knows it";
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNoSuchKey = "ERR no such key";
 inline constexpr std::string_view kIndexOutOfRange = "ERR index out of range";

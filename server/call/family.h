@@ -33,7 +33,6 @@ struct Family {
   // As MODULE LIST shows them. Libraries look for Redis's names, which families may share.
   std::string_view module;
   int module_version;
-  Feature feature;  // A cluster must have adopted it before it stores the first value.
   std::span<const storage::FamilyType* const> types;
   std::span<const Command> commands;
   std::span<const commands::CommandDoc> (*docs)();

@@ -1,5 +1,6 @@
 // One number says which messages, log entries and documents a node understands. A release that adds
-// any raises it.
+// any raises it. Nodes announce their number, and the registry records the highest that all members
+// speak. See docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

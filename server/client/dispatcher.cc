@@ -110,7 +110,7 @@ size_t QueuedBytes(Args args) {
 
 DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   if (!Admit(prepared)) [[unlikely]]
-    return status_.Has(Hold::kFeature) ? DispatchOutcome::kPostponed : DispatchOutcome::kRejected;
+    return DispatchOutcome::kRejected;
   const Command& command = *prepared.command;
   const size_t bytes = RequestBytes(prepared.parsed);
   if (bytes > kAlwaysAllowedKeyBytes &&
@@ -155,7 +155,7 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   return outcome;
 }
 
-// Returns false after rejecting the command, or after holding or closing the session.
+// Returns false after rejecting the command, or after closing the session.
 inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const Args args = prepared.parsed.args;
   if (prepared.command == nullptr) [[unlikely]] {
@@ -175,8 +175,6 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
-  if (!state_.features.Has(command.needs)) [[unlikely]]
-    return AwaitFeature(command);
   if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));
@@ -222,29 +220,6 @@ bool Dispatcher::Redirect(const Command& command) {
   has_redirected_ = true;
   Reject(&command, error);
   return true;
-}
-
-// The first use of a feature waits until the cluster has adopted it. The limit is for the whole
-// session, or each command of a pipeline would wait in turn. Always returns false.
-bool Dispatcher::AwaitFeature(const Command& command) {
-  constexpr int64_t kPollMs = 500;
-  constexpr unsigned kPollsMax = 10;
-  static constexpr int64_t kLeadersMs = 500;  // Leaders may learn of the feature after this node.
-  if (!kFeaturesOnDemand.Has(command.needs)) return Reject(&command, kNotUpgradedError);
-  context_.coordinator.WantFeature(command.needs);
-  if (feature_polls_ == kPollsMax || state_.topology->AnyNodeLacks(command.needs))
-    return Reject(&command, kNotYetAdoptedError);
-  ++feature_polls_;
-  status_.Add(Hold::kFeature);
-  const auto release = status_.lifetime().Guard([this] {
-    status_.Release(Hold::kFeature);
-    status_.Activate();
-  });
-  const auto poll = status_.lifetime().Guard([this, release, feature = command.needs] {
-    context_.services.scheduler.After(state_.features.Has(feature) ? kLeadersMs : 1, release);
-  });
-  context_.services.scheduler.After(kPollMs, poll);
-  return false;
 }
 
 bool Dispatcher::Reject(const Command* command, std::string_view error) {
@@ -319,8 +294,7 @@ bool Dispatcher::BypassesSequencer(const Command& command, Args args) const {
   if (command.session != nullptr)
     return command.keys.first != 0 || command.Has(kPubSub) || MayAskAllShards(command);
   if (command.Has(kAllKeys) || MayBlock(command, args)) return true;
-  if (!state_.clustered() || HasOneKey(command) || MaySpan(state_, ScopeOf(state_, session_)))
-    return false;
+  if (!state_.clustered() || HasOneKey(command) || MaySpan(ScopeOf(state_, session_))) return false;
   const Route::Kind route = RouteOf(state_, context_.hosts, session_, command, args).kind;
   return route == Route::Kind::kKeylessScript || route == Route::Kind::kByKey;
 }
@@ -329,9 +303,8 @@ bool Dispatcher::BypassesSequencer(const Command& command, Args args) const {
 // write that waits for a lock, memory or another thread.
 bool Dispatcher::MustDrainBefore(const Command& command) const {
   // After a move of slots, Scatter would repeat its steps before the sequencer repeats its calls.
-  if (command.session == nullptr)
-    return command.Has(kAllKeys) && !session_.multi.open && state_.features.Has(Feature::kSlots);
-  const bool spans = MaySpan(state_, ScopeOf(state_, session_));
+  if (command.session == nullptr) return command.Has(kAllKeys) && !session_.multi.open;
+  const bool spans = MaySpan(ScopeOf(state_, session_));
   const auto may_overtake = [&](const Command& each) {
     return each.handler != nullptr && each.Has(kPubSub) &&
            (spans || state_.shards > 1 || !PublishesOnPartition());
@@ -467,7 +440,7 @@ base::Grant Dispatcher::AskToQueue(Args args) const {
 std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {
   if ((command.flags & kNoMulti) != 0) return "ERR Command not allowed inside a transaction";
   if ((command.flags & kAllKeys) != 0 && state_.partitions() > 1 &&
-      !MaySpan(state_, ScopeOf(state_, session_)))
+      !MaySpan(ScopeOf(state_, session_)))
     return "ERR A transaction runs in one partition, and this command needs all of them";
   const bool may_grow = command.Has(kGrows) || (IsScript(command) && command.Has(kMayWrite));
   if (may_grow && (context_.hosts.OutOfMemory() || state_.counters.shards_full != 0))

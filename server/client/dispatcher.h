@@ -36,7 +36,6 @@ class Dispatcher {
  private:
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Redirect(const Command& command);
-  [[gnu::cold]] bool AwaitFeature(const Command& command);
   bool MustWait(const Command& command, Args args);
   bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);
@@ -61,7 +60,6 @@ class Dispatcher {
   std::function<void()> restore_definitions_;
   unsigned backlog_polls_ = 0;
   uint64_t last_migration_ = 0;  // That the paused command has found, or 0.
-  unsigned feature_polls_ = 0;
   bool has_redirected_ = false;
 };
 

@@ -92,7 +92,7 @@ bool KeyCommands::AddToRun(const PreparedCommand& prepared, const Destination& t
   const resp::Parser::Command& parsed = prepared.parsed;
   const size_t bytes = parsed.raw.empty() ? EffectBytesMax(parsed.args) : parsed.raw.size();
   if (!CommandRun::Fits(command, bytes)) return false;
-  const bool may_span = MaySpan(state_, ScopeOf(state_, session_));
+  const bool may_span = MaySpan(ScopeOf(state_, session_));
   std::optional<uint16_t> slot = to.slot;
   if (may_span && !UsesOneKey(command))
     slot = CommandRun::SlotFor(command, parsed.args, state_.partition_map);
@@ -464,14 +464,14 @@ DispatchOutcome KeyCommands::RunOnAllPartitions(const Command& command, Args arg
   const OnOutcome answer = replies_.Defer(command, std::make_shared<const PartitionCall>(call));
   FanOut(context_.services, session_, std::move(call), answer);
   // A repetition must not follow the client's later commands.
-  if (state_.features.Has(Feature::kSlots) && replies_.awaited() > 0) status_.Add(Hold::kDrain);
+  if (replies_.awaited() > 0) status_.Add(Hold::kDrain);
   return DispatchOutcome::kSubmitted;
 }
 
 PartitionCall KeyCommands::CallFor(const Command& command, Args args, uint32_t partition) const {
   PartitionCall call = CallOf(command, args, session_.database, session_.resp_version);
   SetCaller(call, CallerOf(state_, session_, MayReadStale(command)),
-            MaySpan(state_, ScopeOf(state_, session_)));
+            MaySpan(ScopeOf(state_, session_)));
   call.caller.slot_epoch = state_.partition_map.EpochOf(partition);
   if (replies_.ignores_moved()) call.caller.forwards = true;
   return call;

@@ -27,7 +27,7 @@ std::optional<Destination> DestinationOf(const ShardState& state, const HostTabl
     to.slot = slot;
     to.has_keys = true;
   });
-  to.spans = MaySpan(state, scope) && (!combinable || UsesUnnamedKeys(command, args));
+  to.spans = MaySpan(scope) && (!combinable || UsesUnnamedKeys(command, args));
   if (!combinable && !to.spans) return std::nullopt;
   // Malformed arguments yield no key either, and any partition can refuse them.
   to.partition =
@@ -39,13 +39,13 @@ std::optional<Destination> DestinationOf(const ShardState& state, const HostTabl
 Route RouteOf(const ShardState& state, const HostTable& hosts, const Session& session,
               const Command& command, Args args) {
   const KeyScope scope = ScopeOf(state, session);
-  const bool may_span = MaySpan(state, scope);
+  const bool may_span = MaySpan(scope);
   if (command.Has(kAllKeys) && scope != KeyScope::kAll) {
     // A partition without a keyspace cannot take part in a transaction.
     const bool mends =
         command.verb() == Verb::kFlushAll && !state.counters.shortages.FirstCause().empty();
     const bool atomic = command.verb() == Verb::kSwapDatabases
-                            ? state.transactions()
+                            ? state.partitions() > 1
                             : may_span && command.Has(kWrite) && !mends;
     return {atomic ? Route::Kind::kAcross : Route::Kind::kAllPartitions, {.spans = true}};
   }
@@ -83,11 +83,11 @@ std::optional<Destination> Reroute(const ShardState& state, const HostTable& hos
     }
     if (!command.call && !to.has_keys) to = before;  // Its watched keys decide.
     if (!command.call && to.spans) return std::nullopt;
-    call.may_span = command.call && MaySpan(state, scope) && call.has_script();
+    call.may_span = command.call && MaySpan(scope) && call.has_script();
     rerouted = std::make_shared<const PartitionCall>(std::move(call));
   }
   to.partition = to.has_keys ? map.PartitionOf(to.slot) : OwnPartition(state, hosts);
-  if (to.spans && !MaySpan(state, scope)) return std::nullopt;
+  if (to.spans && !MaySpan(scope)) return std::nullopt;
   command.slot = to.slot;
   SetSlotEpoch(command, map.EpochOf(to.partition));
   return to;

@@ -53,9 +53,7 @@ inline KeyScope ScopeOf(const ShardState& state, const Session& session) {
 }
 
 // True if a command of this scope may use the keys of several partitions.
-inline bool MaySpan(const ShardState& state, KeyScope scope) {
-  return scope == KeyScope::kPartition && state.transactions();
-}
+inline bool MaySpan(KeyScope scope) { return scope == KeyScope::kPartition; }
 
 // True if a command must queue behind calls that were forwarded to the partition's leader. In the
 // view as one Redis, no forwarded command of the same client precedes a stale read.

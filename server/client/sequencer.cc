@@ -47,7 +47,7 @@ bool Sequencer::orders_all() const {
   const ShardState& state = context_.state;
   return session_.modes.pipeline_order.value_or(state.settings->pipeline_order) ==
              PipelineOrder::kConnection &&
-         MaySpan(state, ScopeOf(state, session_));
+         MaySpan(ScopeOf(state, session_));
 }
 
 // Whether a reply other than these reservations is unknown, or waits for a commit.

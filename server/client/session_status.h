@@ -20,7 +20,6 @@ enum class Hold : uint16_t {
   kReplyMemory = 64,     // See ReplyRetry.
   kRequestMemory = 128,  // For a large request or transaction.
   kMessages = 256,       // See AddsToBacklog.
-  kFeature = 512,        // The cluster is about to adopt a feature that the command needs.
 };
 
 // A client that waits for memory asks this often, and gets an error after this time.

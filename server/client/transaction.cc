@@ -326,7 +326,7 @@ void Transaction::RunOnPartition() {
   const std::optional<bool>& queued_caching = session_.tracking.caching;
   caller.tracker = session_.tracking.ForReads(queued_caching ? queued_caching : caching_);
   caller.slot_epoch = slot_epoch_;
-  SetCaller(call, std::move(caller), !watch_ && MaySpan(state, ScopeOf(state, session_)));
+  SetCaller(call, std::move(caller), !watch_ && MaySpan(ScopeOf(state, session_)));
   Deferred deferred = DeferredOf(std::move(call), to.slot);
   deferred.command = strictest;
   if (watch_) {

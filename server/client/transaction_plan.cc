@@ -170,7 +170,7 @@ std::string_view TransactionPlan::Route(const KeyCommands& keys, KeyScope scope,
   to_.spans = spans;
   const bool has_tokens =
       std::ranges::all_of(watched, [](const WatchedKey& key) { return key.state != nullptr; });
-  return !spans || (MaySpan(state_, scope) && has_tokens) ? "" : kCrossSlotError;
+  return !spans || (MaySpan(scope) && has_tokens) ? "" : kCrossSlotError;
 }
 
 bool TransactionPlan::IsInSession(size_t step) const {

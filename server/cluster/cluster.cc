@@ -10,7 +10,6 @@
 #include "server/cluster/placement/home_rules.h"
 #include "server/cluster/placement/sizing.h"
 #include "server/platform/logging/logging.h"
-#include "storage/keyspace/database_numbers.h"
 
 namespace server {
 
@@ -28,7 +27,6 @@ Cluster::Cluster(const Settings& settings, const std::string& name, std::string 
       healer_(settings, sync_.registry(), nodes_, facts_, events_),
       balancer_(settings, nodes_, leaders_, events_),
       announcer_(settings, nodes_, leaders_, requests_, slots_, events_) {
-  if (settings.databases > storage::kLowDatabases) WantFeature(Feature::kDatabases);
   if (formed()) OnRegistryChanged();
 }
 
@@ -133,13 +131,6 @@ void Cluster::RunRound() {
     events_.settled(lead.partition, lead.settled);
   }
   requests_.DropFinished(*registry(), now_ms_);
-  if (settings_.cluster_features == ClusterFeatures::kAll) {
-    for (size_t each = 1; each < std::size(kFeatureNames); ++each) {
-      if (kFeaturesOnDemand.Without(kFeaturesOnNeed).Has(static_cast<Feature>(each)))
-        WantFeature(static_cast<Feature>(each));
-    }
-  }
-  if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
   for (const std::string& name : requests_.Names(RequestKind::kGiveUp)) {
     const ClusterNode* node = nodes_.Find(*NodeIdOf(name));
     if (node != nullptr && node->connected) requests_.Cancel(RequestKind::kGiveUp, name);
@@ -154,12 +145,6 @@ void Cluster::ChooseWeighedPatterns() {
                          !slots_.map().home().rules.empty();
   std::vector<std::string> patterns;
   if (may_weigh) patterns = PatternsToWeigh(*registry(), Facts());
-  const bool is_asked_for =
-      !settings_.keep_together.named.empty() || settings_.cluster_features == ClusterFeatures::kAll;
-  if (!patterns.empty() && is_asked_for) {
-    WantFeature(Feature::kSlots);
-    WantFeature(Feature::kTogether);
-  }
   if (patterns != weighed_patterns_) topology_changed_ = true;
   weighed_patterns_ = std::move(patterns);
 }
@@ -181,17 +166,22 @@ void Cluster::OnRegistryChanged() {
   }
   WarnOfIdleNodes();
   topology_changed_ = announce_soon_ = true;
-  logging::Info("cluster {} revision={} nodes={} partitions={}", adopted.cluster_id,
-                adopted.revision, adopted.nodes.size(), adopted.placements.size());
+  logging::Info("cluster {} revision={} nodes={} partitions={} protocol={}", adopted.cluster_id,
+                adopted.revision, adopted.nodes.size(), adopted.placements.size(),
+                adopted.protocol_version);
+  if (adopted.protocol_version < kProtocolOf040) {
+    logging::Warn(
+        "this node serves no clients until its cluster has adopted {}. If that lasts, start all "
+        "members with 0.4.0 or later, or remove the missing ones with CLUSTER FORGET on a node of "
+        "0.4.0",
+        adopted.missing_features);
+  }
   if (const std::string& name = nodes_.self().name; !adopted.IsMember(name)) {
     logging::Warn(
         "node {} is no member of its cluster any more: to use it again, start it with an empty dir",
         name);
   }
   const bool map_changed = published_formed_ && slots_.map() != before;
-  // A cluster that meets its first transactions gets the newest protocol.
-  if (map_changed && before.groups() == 1 && adopted.map.groups() > 1)
-    WantFeature(Feature::kCommits);
   // A move may be decided within milliseconds, and only a node that knows of it can complete it.
   if (map_changed && !adopted.map.moves().empty() && events_.control_leader())
     sync_.SendToAll(nodes_);
@@ -199,7 +189,6 @@ void Cluster::OnRegistryChanged() {
   if (published_formed_) PublishTopology();
   events_.adopted(adopted);
   healer_.lease().OnRegistryChanged();
-  if (healer_.WantsFeature()) WantFeature(Feature::kHealing);
 }
 
 void Cluster::WarnOfIdleNodes() {
@@ -216,6 +205,7 @@ void Cluster::PublishTopology() {
   topology->formed = published_formed_ = formed();
   if (formed()) topology->cluster_id = registry()->cluster_id;
   if (formed()) topology->revision = registry()->revision;
+  if (formed()) topology->protocol_version = registry()->protocol_version;
   topology->self = nodes_.self().id;
   for (const auto& [name, entry] : nodes_.entries()) {
     if (formed() && name != nodes_.self().name && !registry()->IsMember(name)) continue;
@@ -325,7 +315,6 @@ std::optional<std::string> Cluster::Resize(const ResizeRequest& request) {
   if (!registry()->IsMember(nodes_.self().name)) return "This node is no member";
   if (resizing()) return "Another such request is under way";
   if (auto why = WhyNotResize(*registry(), Facts(), request)) return why;
-  WantFeature(Feature::kSlots);
   requests_.Resize(request, *registry(), now_ms_);
   announce_soon_ = true;
   return std::nullopt;

@@ -69,7 +69,6 @@ class Cluster {
   std::optional<std::string> Forget(std::string_view name);
   std::optional<std::string> Drain(std::string_view name);
   std::optional<std::string> Undrain(std::string_view name);
-  void WantFeature(Feature feature) { requests_.Want(feature); }  // One of kFeaturesOnDemand.
   // Removes members that are gone for good, with whatever only they have. Returns what is lost, or
   // the reason for a refusal. The members stay until IsGivingUp turns false.
   tl::expected<std::string, std::string> GiveUp(const std::vector<std::string>& names);

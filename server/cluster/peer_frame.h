@@ -34,7 +34,7 @@ enum class PeerFrame : uint8_t {
   kCounts = 21,       // See remote_counts.cc.
   kLogSync = 22,      // See sync_requests.h.
   kAccessHints = 23,  // See access_hints.cc.
-  kLease = 24,        // See node_lease.cc. It needs Feature::kHealing.
+  kLease = 24,        // See node_lease.cc.
   kExport = 25,       // See export_messages.h.
   kTier = 26,         // See tier_message.h.
   kKeys = 27,         // See key_messages.h.

@@ -205,7 +205,6 @@ void HttpStore(Call& call) {
   std::string tags;
   const std::string_view why = AddTags(call.args.subspan(10), tags);
   if (!why.empty()) return call.reply.Error(why);
-  if (!call.Require(Feature::kCache)) return;
   StoreOptions options{.stale_ms = *stale_ms, .tags = storage::Tags(tags)};
   if (!call.args[8].empty()) options.token = call.args[8];
   PutWithType(call, options);

@@ -44,24 +44,24 @@ inline constexpr Command kHttpCommands[] = {
     // length, and the value or nil. Statuses 0 (no such key) and -1 (precondition failed) come
     // alone in the array. With `tags`, a seventh element lists the key's cache tags.
     {"http.get", -6, kRead | kInternal, {1, 2, 1}, HttpGet, nullptr,
-     "generic", "7.0.0", "Internal: reads a key for an HTTP request", {}, Feature::kNone, "get"},
+     "generic", "7.0.0", "Internal: reads a key for an HTTP request", {}, "get"},
     // Replies with a status (1 created, 0 replaced, -1 precondition failed) and the tag.
     {"http.put", 8, kWrite | kGrows | kInternal, {1, 2, 1}, HttpPut, nullptr,
-     "generic", "7.0.0", "Internal: stores a key for an HTTP request", {}, Feature::kNone, "set"},
+     "generic", "7.0.0", "Internal: stores a key for an HTTP request", {}, "set"},
     // Replies 1 (deleted), 0 (no such key) or -1 (precondition failed).
     {"http.delete", 5, kWrite | kInternal, {1, 2, 1}, HttpDelete, nullptr,
-     "generic", "7.0.0", "Internal: deletes a key for an HTTP request", {}, Feature::kNone, "del"},
+     "generic", "7.0.0", "Internal: deletes a key for an HTTP request", {}, "del"},
     // Replies with the state as CACHE.GET does, the token or nil, and the reply of http.get. Replies
     // nil if there is neither a value nor a token. No lease is taken if the value is left out
     // because of its size, since the caller asks again.
     {"http.lease", 9, kWrite | kMayGrow | kBlocking | kInternal | Verb::kLeaseKey, {1, 2, 1},
      HttpLease,
      nullptr, "generic", "", "Internal: reads or leases a key for an HTTP request", {},
-     Feature::kNone, "cache.get"},
+     "cache.get"},
     // Replies as http.put does. The status is -3 if the token is neither empty nor valid.
     {"http.store", -10, kWrite | kGrows | kInternal, {1, 2, 1}, HttpStore, nullptr,
      "generic", "", "Internal: stores a key with cache options for an HTTP request", {},
-     Feature::kNone, "cache.set"},
+     "cache.set"},
 };
 // clang-format on
 

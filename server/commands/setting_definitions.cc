@@ -23,6 +23,7 @@ bool Says(const DefinitionSet& definitions, const std::string& name, std::string
 SharedValues SharedValuesIn(const DefinitionSet& definitions) {
   SharedValues values;
   for (const std::string& name : definitions.NamesWith(kSettingDefinitions)) {
+    if (name.ends_with("/cluster-features")) continue;  // Releases up to 0.4.0 have stored it.
     const Definition& stored = *definitions.Find(name);
     const auto words = resp::SplitArgs(stored.bytes);
     if (words && !words->empty())

@@ -28,7 +28,6 @@ Call::Found<Value> FindValue(Call& call, const storage::HashedKey& key,
 template <typename Value>
 Call::Found<Value> CreateValue(Call& call, const storage::HashedKey& key,
                                std::unique_ptr<Value> value) {
-  if (!call.Require(FamilyOf(Value::kType).feature)) return {.ok = false};
   Value* created = value.release();
   storage::Item* item = storage::ItemFactory::NewFamily(key.key, created, storage::kNoExpiry);
   return {.item = call.db().Insert(key, item), .value = created};

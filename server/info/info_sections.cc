@@ -423,6 +423,8 @@ std::string ModulesSection(const InfoParts& /*parts*/) {
 std::string ClusterSection(const InfoParts& parts) {
   InfoSection section("Cluster");
   section.Add("cluster_enabled", parts.sees_cluster() ? 1 : 0);
+  if (const Topology& topology = *parts.caller.state().topology; topology.cluster_enabled)
+    section.Add("cluster_protocol_version", topology.protocol_version);
   if (parts.home.rebalance) section.AddLines(RebalanceLines(*parts.home.rebalance));
   section.Add("verify_passes", parts.Sum(&ShardInfo::verify_passes));
   section.Add("verify_ranges_checked", parts.Sum(&ShardInfo::verify_ranges));
@@ -447,7 +449,7 @@ std::string TransactionsSection(const InfoParts& parts) {
   TransactionStatus status;
   for (const ShardInfo& shard : parts.shards) status.Add(shard.transactions);
   InfoSection section("Transactions");
-  section.Add("transactions_enabled", parts.caller.state().transactions() ? 1 : 0);
+  section.Add("transactions_enabled", parts.caller.state().topology->formed ? 1 : 0);
   section.Add("transactions_committed", status.counts.committed);
   section.Add("transactions_retried", status.counts.retried);
   section.Add("transactions_uncertain", status.counts.uncertain);

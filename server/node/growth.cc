@@ -121,8 +121,7 @@ storage::NodeMeta AsFirstNode(storage::NodeMeta meta, const Settings& settings) 
   const raft::NodeId self = *NodeIdOf(meta.node_id);
   const RegistryNode node{meta.node_id, "", settings.node_zone, RegistryNode::State::kActive, self};
   Registry registry =
-      FirstRegistry(RandomName(), {node}, 1, static_cast<uint32_t>(settings.replication_factor),
-                    WantedFeatures(settings.forwards(), 1).Without({Feature::kUnreadable}));
+      FirstRegistry(RandomName(), {node}, 1, static_cast<uint32_t>(settings.replication_factor));
   if (settings.partitions_auto) {
     MakeAutomatic(registry);
   } else {

@@ -180,7 +180,8 @@ void Membership::Tick(uint64_t now_ms, bool lacks_disk) {
   addresses_.Tick(now_ms, cluster_->registry());
   const Unfit unfit = load_.UpdateFitness(now_ms, shutdown_.irrevocable(), lacks_disk);
   // Clients are sent to leaders, so a node must not be given a leadership before they reach it.
-  const bool serves = formed() && definitions_.known() && listening_ && !addresses_.AwaitsOwnName();
+  const bool serves = formed() && !AwaitsFeatures() && definitions_.known() && listening_ &&
+                      !addresses_.AwaitsOwnName();
   cluster_->SetUnfit(serves ? unfit : std::max(unfit, Unfit::kBehind));
   liveness_.Tick(now_ms);
   cluster_->Tick(now_ms, shards_[0].state().time.wall_ms);
@@ -279,6 +280,7 @@ http::ReadyFacts Membership::ReadyFacts() const {
   if (!cluster_) return facts;
   const std::optional<Registry>& registry = cluster_->registry();
   facts.member = registry && registry->IsMember(storage_.node_id());
+  facts.awaits_features = AwaitsFeatures();
   facts.is_shut_out = access_.IsShutOut();
   facts.lacks_dns = settings_.discovery == DiscoveryKind::kDns && addresses_.endpoint_count() == 0;
   facts.lost_replicas = replicas_.keeper()->lost().size();
@@ -367,14 +369,12 @@ bool Membership::Save(const Registry& registry) {
 // Cluster's constructor calls this too, while cluster_ is still null.
 void Membership::Adopt(const Registry& registry) {
   if (!formed_) WarnOfIgnoredSettings(settings_, registry);
+  protocol_version_ = registry.protocol_version;
   formed_ = true;
   registry_revision_ = registry.revision;
-  // Version 0.1.0 discards a replica that has chunks. Write none while a downgrade is possible.
-  if (!(registry.features & kFeaturesOnDemand).empty()) storage_.store().set_allows_chunks(true);
-  shards_.OnAll([id = registry.cluster_id, features = registry.features](Shard& shard) {
-    shard.state().features = features;
+  shards_.OnAll([id = registry.cluster_id, version = registry.protocol_version](Shard& shard) {
     shard.peers().SetCluster(id);
-    shard.peers().RequireFeatures(features);
+    shard.peers().RequireProtocol(version);
     shard.log().SetClusterId(id);
   });
   const std::set<raft::NodeId> removed = registry.RemovedNodes();
@@ -400,8 +400,9 @@ void Membership::PublishTopology(TopologyPtr topology) {
   assert(shards_.IsCurrent(0));  // With one sender, all shards get the same order.
   topology_ = topology;
   all_groups_led_ = AllGroupsLed(*topology);
-  if (topology->formed && !definitions_.known()) {
-    // A new member must not serve clients before it knows the cluster's users.
+  if (topology->formed && (!definitions_.known() || topology->protocol_version < kProtocolOf040)) {
+    // A new member must not serve clients before it knows the cluster's users. And any command may
+    // need a feature that a cluster of an earlier release has yet to adopt.
     auto not_yet = std::make_shared<Topology>(*topology);
     not_yet->formed = false;
     topology = std::move(not_yet);

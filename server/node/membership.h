@@ -103,8 +103,12 @@ class Membership {
 
   // Any thread may call these.
   bool formed() const { return formed_.load(); }
+  // Whether the cluster has yet to adopt features of 0.4.0. The node replicates and votes
+  // meanwhile, but serves no client.
+  bool AwaitsFeatures() const { return formed() && protocol_version_ < kProtocolOf040; }
   RegistryStatus registry_status() const {
     return {.revision = registry_revision_,
+            .protocol_version = protocol_version_,
             .lost_replicas = lost_replicas_,
             .unsettled_groups = unsettled_groups_,
             .healing = healing_};
@@ -140,6 +144,7 @@ class Membership {
   uint64_t counted_ms_ = 0;  // The last update of lost_replicas_ and unsettled_groups_.
   std::atomic<bool> formed_ = false;
   std::atomic<uint64_t> registry_revision_ = 0;
+  std::atomic<uint32_t> protocol_version_ = 0;
   std::atomic<uint64_t> lost_replicas_ = 0;
   std::atomic<uint64_t> unsettled_groups_ = 0;
   std::atomic<HealingStatus> healing_;

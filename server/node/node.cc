@@ -197,6 +197,7 @@ ListenGate::Stage Node::StartStage() const {
   }
   if (membership_.IsLonePod() && !membership_.TriedAllSeeds()) return Stage::kSearching;
   if (formed() && !definitions_.known()) return Stage::kNoUsers;
+  if (membership_.AwaitsFeatures()) return Stage::kLoading;
   return loading() || (formed() && !cluster->KnowsLeaders()) ? Stage::kLoading : Stage::kDone;
 }
 

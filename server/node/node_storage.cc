@@ -144,7 +144,6 @@ bool NodeStorage::OpenStore() {
   }
   store_ = std::move(*tiered);
   shards_.shared().memory.value_disk = store_->disk();
-  store_->set_allows_chunks(!settings_.cluster_enabled);  // See Membership::Adopt.
   return true;
 }
 

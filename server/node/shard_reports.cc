@@ -156,12 +156,6 @@ Cluster* ReplicaReports::ClusterFor(uint32_t partition) const {
   return keeper != nullptr && keeper->HoldsRetired(partition) ? nullptr : membership_.cluster();
 }
 
-void ReplicaReports::OnFeatureWanted(Feature feature) {
-  Post([this, feature] {
-    if (Cluster* cluster = membership_.cluster()) cluster->WantFeature(feature);
-  });
-}
-
 // The home shard uses its mailbox too, because the reporting replica is still on the call stack.
 void ReplicaReports::Post(std::function<void()> task) { shards_[0].Post(std::move(task)); }
 

@@ -60,7 +60,6 @@ class ReplicaReports final : public ReplicaEvents {
   void OnConcluded(uint32_t partition, const raft::Position& last) override;
   void OnSlotsMoved(discovery::SlotEpoch epoch) override;
   void OnMeasured(uint32_t shard, const NodeMeasures& measures) override;
-  void OnFeatureWanted(Feature feature) override;
 
  private:
   void Post(std::function<void()> task);

@@ -91,9 +91,6 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     return "ERR Wrong number of args calling Redis command from script";
   }
   if ((command.flags & kNoScript) != 0) return kNotFromScripts;
-  // A family's handler asks the cluster for the feature when it creates a value.
-  if (host_ != nullptr && !host_->features().Has(command.needs) && FamilyOf(command) == nullptr)
-    return kNotUpgradedError;
   if (const acl::User* user = run.call.user()) {
     const acl::Verdict verdict = CheckAccess(*user, command, args);
     if (verdict.denied != acl::Denied::kNo) {

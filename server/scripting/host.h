@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "resp/writer.h"
-#include "server/call/features.h"
 #include "server/platform/acl/denials.h"
 #include "server/platform/acl/user.h"
 
@@ -25,7 +24,6 @@ class Host {
  public:
   virtual ~Host() = default;
   virtual const CommandNames& command_names() const = 0;
-  virtual FeatureSet features() const = 0;  // Those that the cluster has adopted.
   // Called before a script's command runs.
   virtual void OnCommand(const Command& command, std::span<const std::string_view> args,
                          int database) = 0;

@@ -33,7 +33,6 @@ class ReplicaEvents {
   virtual void OnConcluded(uint32_t partition, const raft::Position& last) = 0;
   virtual void OnSlotsMoved(discovery::SlotEpoch epoch) = 0;  // See HostOwner.
   virtual void OnMeasured(uint32_t shard, const NodeMeasures& measures) = 0;
-  virtual void OnFeatureWanted(Feature feature) = 0;  // See Call::Require.
 };
 
 class ShardOwner {

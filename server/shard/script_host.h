@@ -76,7 +76,6 @@ class ScriptHost final : public ScriptsApi, private scripting::Host {
 
  private:
   const CommandNames& command_names() const override { return context_.state.command_names; }
-  FeatureSet features() const override { return context_.state.features; }
   void OnCommand(const Command& command, Args args, int database) override;
   void OnRejected(const Command* command, std::string_view error) override {
     context_.stats.OnNestedRejected(command, error);

@@ -94,7 +94,6 @@ void HttpServer::StartKeys(HttpConnection& client, http::Request request, const 
   if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
   auto parsed = http::ParseKeyRequest(request, settings.http_tags);
   if (!parsed) return answer(ResponseFor(request, parsed.error()));
-  parsed->lists_tags = home_.state().features.Has(Feature::kCache);
   if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
     return answer(http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
   }

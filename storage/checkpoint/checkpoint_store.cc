@@ -160,7 +160,7 @@ class RocksCheckpointStore : public CheckpointStore {
     std::string stem =
         staging_ + "/partition-" + std::to_string(partition) + "-" + std::to_string(number);
     auto writer = std::make_unique<SstCheckpointWriter>(*database_, partition, kind,
-                                                        std::move(stem), options_, allows_chunks());
+                                                        std::move(stem), options_);
     if (Status status = writer->Begin(); !status) return tl::unexpected(status.error());
     return writer;
   }

@@ -8,7 +8,6 @@
 // Threads: the store may be used from any thread; a writer or reader by one at a time.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -32,7 +31,7 @@ struct CheckpointInfo {
   uint64_t keys = 0;                       // In all databases.
   std::string master_position = {};        // See Keyspace.
   std::vector<uint32_t> value_files = {};  // See TieredStore.
-  // It has values that are unreadable or in blocks, which 0.3.0 does not know.
+  // It has values that are unreadable or in blocks.
   bool has_newer_rows = false;
 };
 
@@ -138,13 +137,6 @@ class CheckpointStore {
       PartitionId partition) = 0;  // kNotFound if none.
 
   virtual TieredStore* tiered() { return nullptr; }  // Null: values cannot leave memory.
-
-  // Whether new writers store large values in chunks, which version 0.1.0 cannot read.
-  bool allows_chunks() const { return allows_chunks_; }
-  void set_allows_chunks(bool allows) { allows_chunks_ = allows; }
-
- private:
-  std::atomic<bool> allows_chunks_ = true;
 };
 
 }  // namespace storage

@@ -31,8 +31,7 @@ bool MayWriteKey(std::string_view key, base::BudgetRef memory) {
 
 SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
                                          CheckpointStore::Kind kind, std::string stem,
-                                         const CheckpointStore::Options& options,
-                                         bool allows_chunks)
+                                         const CheckpointStore::Options& options)
     : database_(database),
       partition_(partition),
       kind_(kind),
@@ -41,7 +40,7 @@ SstCheckpointWriter::SstCheckpointWriter(CheckpointDatabase& database, Partition
       rows_(database.options(), stem_, options.file_bytes),
       chunks_(database.options(), stem_ + "-chunks", options.file_bytes),
       late_deletions_(database.options(), stem_ + "-deleted", options.file_bytes),
-      chunked_rows_(chunks_, late_deletions_, allows_chunks) {}
+      chunked_rows_(chunks_, late_deletions_) {}
 
 Status SstCheckpointWriter::Begin() {
   if (kind_ == CheckpointStore::Kind::kIncremental) base_ = database_.Find(partition_);
@@ -103,12 +102,10 @@ Status SstCheckpointWriter::CheckWholeFits(size_t size) const {
   if (size <= kWholeBytesMax &&
       base::MayAllocate(options_.memory, base::MemoryUse::kUpkeep, kCopies * size))
     return {};
-  const char* cause = chunked_rows_.allows_chunks() ? "another large key has the same hash"
-                                                    : "the cluster can still go back to 0.1.0";
-  return tl::unexpected(Error{
-      Code::kInvalid, "a value of at least " + std::to_string(size) +
-                          " bytes is too large to be stored whole, and it cannot be cut because " +
-                          cause});
+  return tl::unexpected(
+      Error{Code::kInvalid, "a value of at least " + std::to_string(size) +
+                                " bytes is too large to be stored whole, and it cannot be cut "
+                                "because another large key has the same hash"});
 }
 
 Status SstCheckpointWriter::DeleteDatabase(int database) {
@@ -128,7 +125,7 @@ Status SstCheckpointWriter::DeleteDatabase(int database) {
 Status SstCheckpointWriter::WritePart(Fill fill) {
   assert(kind_ == CheckpointStore::Kind::kFull);
   SstCheckpointWriter part(database_, partition_, kind_, stem_ + "-part" + std::to_string(parts_++),
-                           options_, chunked_rows_.allows_chunks());
+                           options_);
   if (Status status = fill(part); !status) return status;
   if (Status status = part.CloseFiles(); !status) return status;
   const std::lock_guard lock(parts_mutex_);

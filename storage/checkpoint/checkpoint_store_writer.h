@@ -18,7 +18,7 @@ class SstCheckpointWriter : public CheckpointWriter {
   // `stem` is the path that the files' names begin with.
   SstCheckpointWriter(CheckpointDatabase& database, PartitionId partition,
                       CheckpointStore::Kind kind, std::string stem,
-                      const CheckpointStore::Options& options, bool allows_chunks);
+                      const CheckpointStore::Options& options);
 
   Status Begin();  // Call it first.
   Status Put(const CheckpointRow& row) override;

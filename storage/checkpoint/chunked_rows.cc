@@ -67,7 +67,7 @@ Status ChunkedRowWriter::ReadBase(const CheckpointFamily& base) {
 
 bool ChunkedRowWriter::MayChunk(const CheckpointRow& row) const {
   const auto owner = owners_.find(AddressOf(row));
-  return allows_chunks_ && (owner == owners_.end() || owner->second == row.key);
+  return owner == owners_.end() || owner->second == row.key;
 }
 
 Status ChunkedRowWriter::Put(const CheckpointRow& row) {

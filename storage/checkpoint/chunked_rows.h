@@ -28,8 +28,8 @@ namespace storage {
 // `late_deletions`, which fits into the gap before it.
 class ChunkedRowWriter {
  public:
-  ChunkedRowWriter(SstFiles& files, SstFiles& late_deletions, bool allows_chunks)
-      : files_(files), late_deletions_(late_deletions), allows_chunks_(allows_chunks) {}
+  ChunkedRowWriter(SstFiles& files, SstFiles& late_deletions)
+      : files_(files), late_deletions_(late_deletions) {}
 
   // For an incremental checkpoint, before any row. `base` must outlive this writer.
   Status ReadBase(const CheckpointFamily& base);
@@ -43,7 +43,6 @@ class ChunkedRowWriter {
   Status Adopt(ChunkedRowWriter& part);     // Takes over the lists of a part of a full checkpoint.
   Status WriteLists(SstFiles& rows) const;  // After the last row.
 
-  bool allows_chunks() const { return allows_chunks_; }
   bool has_chunks() const;  // Whether the store will hold any after this checkpoint.
 
  private:
@@ -63,7 +62,6 @@ class ChunkedRowWriter {
   SstFiles& files_;
   SstFiles& late_deletions_;
   std::unique_ptr<Value> value_;  // Null between values.
-  const bool allows_chunks_;
   const CheckpointFamily* base_ = nullptr;
   // By address, the keys of the rows whose chunks exist or were deleted one by one.
   std::map<std::string, std::string> owners_;

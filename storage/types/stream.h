@@ -69,7 +69,7 @@ class Stream {
   StreamGroup* AddGroup(std::string_view name);   // Null: there is one already.
   bool DeleteGroup(std::string_view name);
 
-  // Null until TrackProducers. Version 0.1.0 cannot decode a stream that tracks producers.
+  // Null until TrackProducers.
   const StreamProducers* producers() const { return producers_.get(); }
   StreamProducers& TrackProducers();
   void ForgetProducers();  // Not while there is a journal.

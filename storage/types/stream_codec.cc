@@ -12,8 +12,7 @@
 //   (names: size varint, then the bytes)
 //
 // Pending entries and messages are in the order of their arrival. A consumer's active time is not
-// stored, because version 0.1.0 could then read no stream with a consumer. It becomes the seen
-// time.
+// stored. It becomes the seen time.
 #include "storage/types/stream_codec.h"
 
 #include <map>

@@ -2,7 +2,7 @@
 // given and not acknowledged yet.
 //
 // An entry that XNACK has released belongs to no consumer. It is stored as delivered at time 0 to
-// the consumer with the empty name, because older versions and Redis 7.0 can read that. That
+// the consumer with the empty name, because Redis 7.0 can read that. That
 // consumer is hidden until a client uses its name.
 #pragma once
 

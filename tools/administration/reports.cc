@@ -32,6 +32,8 @@ std::string Totals(Field status) {
   if (cluster["mode"].text() == "cluster") {
     text = "Cluster " + cluster["id"].text().substr(0, 8) + ", partitions " +
            CountCell(cluster["partitions"]) + ", replicas " + Cell(cluster["replication-factor"]);
+    if (cluster["protocol-version"].known())
+      text += ", protocol " + Cell(cluster["protocol-version"]);
   }
   text += ", keys " + CountCell(cluster["keys"]) + ", data " + BytesCell(cluster["data-bytes"]);
   const uint64_t now_ms = status["time-ms"].number();

@@ -32,10 +32,10 @@ constexpr uint8_t kTransactionFlag = 1;
 constexpr uint8_t kStaleFlag = 2;
 constexpr uint8_t kUserFlag = 4;
 constexpr uint8_t kOriginFlag = 8;
-constexpr uint8_t kMaySpanFlag = 16;  // Needs Feature::kTransactions.
+constexpr uint8_t kMaySpanFlag = 16;
 constexpr uint8_t kClientFlag = 32;
 constexpr uint8_t kPipelineFlag = 64;
-constexpr uint8_t kSlotEpochFlag = 128;  // Needs Feature::kSlots. Without it the epoch is 0.
+constexpr uint8_t kSlotEpochFlag = 128;  // Without it the epoch is 0.
 enum class StepKind : uint8_t { kReply, kCommand, kWatch = 5, kScript, kReplicas };
 
 // An outcome is its reply, and an error's text implies the status. Or it begins with one of these

@@ -315,9 +315,7 @@ class CacheRestarts {
 
 }  // namespace
 
-bool HealsWithMisses(const Round& round) {
-  return round.facts().healing.with_misses && round.next().features.Has(Feature::kHealing);
-}
+bool HealsWithMisses(const Round& round) { return round.facts().healing.with_misses; }
 
 bool ContinuesFromFiles(const Round& round, uint32_t partition) {
   if (HasStoppedWarm(round.next(), round.facts(), partition) ||

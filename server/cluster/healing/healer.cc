@@ -25,8 +25,8 @@ uint64_t CoarseBytes(uint64_t bytes) {
 bool AllWantMisses(const Registry& registry, const NodeTable& nodes) {
   return std::ranges::none_of(nodes.entries(), [&registry](const auto& named) {
     const Announcement& announced = named.second.announced;
-    return announced.registry != 0 && !announced.wants.Has(Feature::kHealing) &&
-           named.second.node.connected && registry.IsMember(named.first);
+    return announced.registry != 0 && !announced.heals_with_misses && named.second.node.connected &&
+           registry.IsMember(named.first);
   });
 }
 
@@ -89,12 +89,13 @@ bool Healer::Tick(uint64_t now_ms, int64_t wall_ms) {
   const bool surveys = now_ms - surveyed_ms_ >= kSurveyEveryMs;
   if (surveys) Survey(report);
 
-  HealingPolicy policy{.rebuilds = settings_.heal_after != 0,
-                       .with_misses = WantsFeature() && AllWantMisses(*registry_, nodes_),
-                       .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms,
-                       .may_lose_keys = ActsAsCache(settings_),
-                       .may_lose_writes = !settings_.appendonly,
-                       .control_stops = IsControlStopping(*registry_, nodes_)};
+  HealingPolicy policy{
+      .rebuilds = settings_.heal_after != 0,
+      .with_misses = settings_.heal_with_misses && AllWantMisses(*registry_, nodes_),
+      .maintenance = wall_ms_ < registry_->healing.maintenance.until_ms,
+      .may_lose_keys = ActsAsCache(settings_),
+      .may_lose_writes = !settings_.appendonly,
+      .control_stops = IsControlStopping(*registry_, nodes_)};
   for (const auto& [node, until_ms] : restarting_until_ms_) policy.restarting.insert(node);
   nodes_.SetHealing(std::move(report), std::move(policy));
   if (surveys) UpdateStatus();

@@ -31,8 +31,6 @@ class Healer {
   // Needs a registry. Returns true if the node should announce itself now.
   bool Tick(uint64_t now_ms, int64_t wall_ms);
   NodeLease& lease() { return lease_; }
-  // Only heal-with-misses needs Feature::kHealing, which bars the way back to 0.1.0.
-  bool WantsFeature() const { return settings_.heal_with_misses; }
 
   // CLUSTER MAINTENANCE; 0 ends it. Returns the reason if it is refused.
   std::optional<std::string> RequestMaintenance(uint64_t seconds);

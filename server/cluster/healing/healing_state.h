@@ -1,5 +1,5 @@
-// What the registry records about healing, and what nodes announce for it. Version 0.1.0 skips all
-// these lines. See docs/internals/healing.md.
+// What the registry records about healing, and what nodes announce for it.
+// See docs/internals/healing.md.
 #pragma once
 
 #include <cstdint>
@@ -43,9 +43,8 @@ struct DataLoss {
 
 struct HealingRecord {
   MaintenanceWindow maintenance = {};
-  // By partition. Version 0.2.0 drops it in an edit, so a missing entry proves nothing.
+  // By partition. Old releases have dropped entries, so a missing one proves nothing.
   std::map<uint32_t, DataLoss> losses = {};
-  // The rest needs Feature::kHealing.
   uint64_t leases_since = 0;  // From this revision on, a node serves only with a lease. 0: never.
   bool leases_known = false;  // All nodes that may serve have that revision.
   uint64_t lease_floor = 0;   // A node with an older revision gets no lease.

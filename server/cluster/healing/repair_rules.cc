@@ -80,7 +80,7 @@ void AdmitNodes(Round& round, bool replacements_only) {
   for (const NodeFacts& node : round.facts().nodes) {
     if (!node.connected || !node.cluster.empty() || round.next().Find(std::string_view(node.name)))
       continue;
-    if (!round.next().features.Without(node.features).empty()) {
+    if (node.protocol_version < round.next().protocol_version) {
       round.Log("node " + node.name + " is refused: its version is older than the cluster's");
       continue;
     }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "discovery/static_seeds.h"
 #include "raft/core/configuration.h"
+#include "server/cluster/membership/old_features.h"
 #include "server/cluster/membership/text_lines.h"
 #include "server/partition/replica/replica_id.h"
 
@@ -319,8 +320,10 @@ void DecodeKnows(std::string_view text, std::vector<PeerAddress>& knows) {
 
 std::string Encode(const Announcement& announcement) {
   std::string text =
-      "protocol=" + std::to_string(announcement.protocol) + "\ncluster=" + announcement.cluster +
-      "\nnode=" + announcement.node + "\nport=" + std::to_string(announcement.port) +
+      EncodeLinesFor040(announcement) +
+      "protocol-version=" + std::to_string(announcement.protocol_version) +
+      "\ncluster=" + announcement.cluster + "\nnode=" + announcement.node +
+      "\nport=" + std::to_string(announcement.port) +
       "\ntls-port=" + std::to_string(announcement.tls_port) +
       "\nbus-port=" + std::to_string(announcement.bus_port) + "\nip=" + announcement.ip +
       "\nhostname=" + announcement.hostname + "\nzone=" + announcement.zone +
@@ -351,19 +354,17 @@ std::string Encode(const Announcement& announcement) {
   names("drain", announcement.drain);
   names("undrain", announcement.undrain);
   names("give-up", announcement.give_up);
-  if (!announcement.wants.empty()) text += "wants=" + announcement.wants.Names() + "\n";
+  if (announcement.heals_with_misses) text += "heals-with-misses=1\n";
   names("absent", announcement.absent);
   text += Encode(announcement.healing);
   if (announcement.replica_port != 0)
     text += "replica-port=" + std::to_string(announcement.replica_port) + "\n";
   text += "replicas=" + std::to_string(announcement.replicas) +
-          "\nprotocol-min=" + std::to_string(announcement.protocol_min) +
           "\nsentinel-port=" + std::to_string(announcement.sentinel_port) +
           "\nredis-cluster-port=" + std::to_string(announcement.redis_cluster_port) +
           "\nforwards=" + (announcement.forwards ? "1" : "0") +
-          "\ncalls=" + std::to_string(announcement.call_format) +
           "\ndocuments=" + std::to_string(announcement.definitions) + "\n";
-  text += EncodeFeatures(announcement.features) + "knows=";
+  text += "knows=";
   for (size_t i = 0; i < announcement.knows.size() && i < kKnowsMax; ++i) {
     const PeerAddress& known = announcement.knows[i];
     text += known.node + "@" + discovery::ToString(known.endpoint) + ",";
@@ -373,11 +374,9 @@ std::string Encode(const Announcement& announcement) {
 
 std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
   Announcement announcement;
-  announcement.protocol = announcement.protocol_min = 0;
-  announcement.call_format = 1;
-  FeatureLines features;
+  std::optional<uint32_t> version;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
-    if (key == "protocol") announcement.protocol = base::ParseNumber<int>(value).value_or(0);
+    if (key == "protocol-version") version = base::ParseNumber<uint32_t>(value);
     if (key == "cluster") announcement.cluster = value;
     if (key == "node") announcement.node = value;
     if (key == "port") announcement.port = base::ParseNumber<int>(value).value_or(0);
@@ -421,25 +420,23 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
     if (key == "drain") DecodeNames(value, announcement.drain);
     if (key == "undrain") DecodeNames(value, announcement.undrain);
     if (key == "give-up") DecodeNames(value, announcement.give_up);
-    if (key == "wants") announcement.wants = FeaturesNamed(value);
+    if (key == "heals-with-misses") announcement.heals_with_misses = value == "1";
     if (key == "absent") DecodeNames(value, announcement.absent);
     ReadLine(key, value, announcement.healing);
     if (key == "replicas") announcement.replicas = base::ParseNumber<uint64_t>(value).value_or(0);
-    if (key == "protocol-min")
-      announcement.protocol_min = base::ParseNumber<int>(value).value_or(0);
-    features.Read(key, value);
     if (key == "forwards") announcement.forwards = value == "1";
-    if (key == "calls") announcement.call_format = base::ParseNumber<uint32_t>(value).value_or(1);
     if (key == "documents") {
       announcement.definitions = base::ParseNumber<uint64_t>(value).value_or(0);
     }
     if (key == "knows") DecodeKnows(value, announcement.knows);
     DecodeSlotsLine(key, value, announcement);
   });
-  announcement.features = features.known();
-  // The first version sent no minimum, and supported only its own protocol.
-  if (announcement.protocol_min == 0) announcement.protocol_min = announcement.protocol;
-  const bool valid = announcement.protocol > 0 && NodeIdOf(announcement.node) &&
+  if (version) {
+    announcement.protocol_version = *version;
+  } else {
+    DecodeLinesOf040(text, announcement);
+  }
+  const bool valid = NodeIdOf(announcement.node) &&
                      (announcement.cluster.empty() || IsName(announcement.cluster)) &&
                      (announcement.port == 0 || IsPort(announcement.port)) &&
                      (announcement.tls_port == 0 || IsPort(announcement.tls_port)) &&
@@ -449,19 +446,15 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
   return announcement;
 }
 
-std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet adopted) {
-  if (peer.protocol < kPeerProtocolMin || peer.protocol_min > kPeerProtocol) {
-    return "it speaks peer protocols " + std::to_string(peer.protocol_min) + " to " +
-           std::to_string(peer.protocol) + ", this node " + std::to_string(kPeerProtocolMin) +
-           " to " + std::to_string(kPeerProtocol);
+std::optional<std::string> WhyIncompatible(const Announcement& peer, uint32_t cluster_version) {
+  if (peer.protocol_version < kProtocolOf040) {
+    return "it runs version 0.3.0 or older: upgrade all nodes to 0.4.0 first, or stop all nodes "
+           "and start them with this version";
   }
-  if (peer.call_format < kCallFormatMin) {
-    return "it runs version 0.2.0 or older: upgrade all such nodes to 0.3.0 first, one release at "
-           "a time";
-  }
-  if (const FeatureSet missing = adopted.Without(peer.features); !missing.empty()) {
-    return "it lacks features that the cluster uses (" + missing.Names() +
-           "): it runs an older version than all members have run";
+  if (peer.protocol_version < cluster_version) {
+    return "it speaks protocol version " + std::to_string(peer.protocol_version) +
+           ", and the cluster " + std::to_string(cluster_version) +
+           ": start it with the release that the members run";
   }
   return std::nullopt;
 }

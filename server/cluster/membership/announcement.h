@@ -1,7 +1,7 @@
 // A node's description of itself. It is sent when a link opens and then several times a second.
 //
 // The format is one "key=value" per line, so that a version can add keys that older ones skip:
-//   protocol=3  protocol-min=3  calls=<format>  forwards=<0 or 1>  and EncodeFeatures's keys
+//   protocol-version=<number>  forwards=<0 or 1>  and the lines of EncodeLinesFor040
 //   cluster=<40 hex or empty>  node=<40 hex>  ip=  hostname=  zone=
 //   allows-join=1, only if set  proofs=<2 if its links need one, else 1>
 //   port=7001  tls-port=  bus-port=17001  sentinel-port=  election-timeout-ms=500
@@ -12,7 +12,7 @@
 //   lost=<partition>:<generation>:<last term>:<last index>,...  warm=<the same, for warm replicas>
 //   stranded=<partition>:<generation>:<last term>:<last index>:<voter>+...:<outgoing voter>+...,...
 //   forget=<name>,...  drain=<name>,...  undrain=<name>,...  knows=<name>@<host>:<bus port>,...
-//   give-up=<name>,...  absent=<name>,...  wants=<feature>,...  the lines of Encode(HealingReport)
+//   give-up=<name>,...  absent=<name>,...  heals-with-misses=1  the lines of Encode(HealingReport)
 //   threads=<count>  room=<bytes>  measures=<partition>:<epoch>:<state>:<bytes>:<load>,...
 //   moved=<epoch>,...  resize=<kind>:<value>:<serial>
 #pragma once
@@ -26,7 +26,7 @@
 #include "discovery/endpoint.h"
 #include "server/api/resize_request.h"
 #include "server/api/topology.h"
-#include "server/call/features.h"
+#include "server/call/protocol_version.h"
 #include "server/cluster/healing/healing_state.h"
 #include "server/cluster/memory/memory_shares.h"
 #include "server/cluster/placement/measures.h"
@@ -34,15 +34,6 @@
 #include "server/partition/replica/stranded.h"
 
 namespace server {
-
-// The newest and oldest peer protocol versions that this program supports. Two nodes use the newest
-// that both support. An addition that older versions can safely skip needs no new version.
-inline constexpr int kPeerProtocol = 3;
-inline constexpr int kPeerProtocolMin = 3;
-// The format of forwarded calls. Releases before 0.3.0 announce the same protocol as later ones, so
-// only their lower format identifies them.
-inline constexpr uint32_t kCallFormat = 4;
-inline constexpr uint32_t kCallFormatMin = 4;
 
 // A group that a node leads. Its committed members match the placement of registry revision
 // `settled`.
@@ -82,18 +73,15 @@ struct PeerAddress {
 };
 
 struct Announcement {
-  int protocol = kPeerProtocol;
-  int protocol_min = kPeerProtocolMin;
-  FeatureSet features;  // Those that it supports, and that this program knows.
-  uint32_t call_format = kCallFormat;
-  bool forwards = false;       // Its cluster-view is not redis-cluster.
-  std::string cluster;         // Empty until the node belongs to a cluster.
-  std::string node;            // 40 hex digits.
-  int port = 0;                // 0: only with TLS.
-  int tls_port = 0;            // 0: none.
-  int sentinel_port = 0;       // 0: none.
-  int redis_cluster_port = 0;  // Likewise.
-  int replica_port = 0;        // Likewise.
+  uint32_t protocol_version = kProtocolVersion;  // 0: it runs 0.3.0 or older.
+  bool forwards = false;                         // Its cluster-view is not redis-cluster.
+  std::string cluster;                           // Empty until the node belongs to a cluster.
+  std::string node;                              // 40 hex digits.
+  int port = 0;                                  // 0: only with TLS.
+  int tls_port = 0;                              // 0: none.
+  int sentinel_port = 0;                         // 0: none.
+  int redis_cluster_port = 0;                    // Likewise.
+  int replica_port = 0;                          // Likewise.
   int bus_port = 0;
   std::string ip;        // cluster-announce-ip. If empty, peers use the address they see.
   std::string hostname;  // cluster-announce-hostname, or empty.
@@ -112,7 +100,8 @@ struct Announcement {
   std::vector<std::string> drain;
   std::vector<std::string> undrain;
   std::vector<std::string> give_up;  // CLUSTER FORGET ... FORCE
-  FeatureSet wants;  // Those of kFeaturesOnDemand that its clients have tried to use.
+  std::string wanted_features;       // Registry::missing_features. Only 0.4.0 reads it.
+  bool heals_with_misses = false;    // heal-with-misses
   // The members that it has not reached for kGoneAfterMs, sorted.
   std::vector<std::string> absent;
   HealingReport healing;
@@ -128,9 +117,9 @@ struct Announcement {
   bool operator==(const Announcement&) const = default;
 };
 
-// Explains to an operator why this node cannot run beside the sender, in a cluster that has adopted
-// these features. Returns nullopt if it can.
-std::optional<std::string> WhyIncompatible(const Announcement& peer, FeatureSet adopted);
+// Explains to an operator why this node cannot run beside the sender, in a cluster that speaks this
+// protocol version. Returns nullopt if it can.
+std::optional<std::string> WhyIncompatible(const Announcement& peer, uint32_t cluster_version);
 
 std::string Encode(const Announcement& announcement);
 // Returns nullopt for malformed text. The input is untrusted.

@@ -13,6 +13,9 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   if (registry) {
     announcement_.cluster = registry->cluster_id;
     announcement_.registry = registry->revision;
+    announcement_.wanted_features = registry->missing_features;
+    // A controller of 0.4.0 adopts transactions only if some node forwards.
+    if (registry->protocol_version < kProtocolOf040) announcement_.forwards = true;
   }
   if (!registry || HasNewcomer()) ListReachablePeers(registry);
   announcement_.lost = events_.lost();
@@ -24,7 +27,6 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
   announcement_.drain = requests_.Names(OperatorRequests::Kind::kDrain);
   announcement_.undrain = requests_.Names(OperatorRequests::Kind::kUndrain);
   announcement_.give_up = requests_.Names(OperatorRequests::Kind::kGiveUp);
-  announcement_.wants = requests_.wanted();
   announcement_.absent = nodes_.AbsentMembers();
   announcement_.healing = nodes_.healing_report();
   announcement_.resize = requests_.resize();
@@ -45,7 +47,7 @@ bool Announcer::SetMemory(const MemoryShares& memory) {
 
 void Announcer::DescribeSelf() {
   const ClusterNode& self = nodes_.self();
-  announcement_.features = FeatureSet::All();
+  announcement_.heals_with_misses = settings_.heal_with_misses;
   announcement_.forwards = settings_.forwards();
   announcement_.node = self.name;
   announcement_.port = self.port;

@@ -67,17 +67,16 @@ Registry ClusterBootstrap::Compose(const std::vector<std::string>& names) const 
   // More founders than copies expect more data than one node holds, and it may arrive at once.
   const int64_t few = std::ssize(names) <= settings_.replication_factor ? 1 : std::ssize(names);
   const auto partitions = static_cast<uint32_t>(wants_few ? few : settings_.partitions);
-  FeatureSet features = FirstFeatures(settings_.forwards(), partitions);
-  if (settings_.cluster_features != ClusterFeatures::kOnDemand)
-    features = features | FeatureSet{Feature::kPieces, Feature::kCommits};
+  uint32_t version = kProtocolVersion;
   for (const std::string& name : names) {
     const NodeTable::Entry& entry = nodes_.entries().at(name);
     const ClusterNode& node = entry.node;
-    if (name != nodes_.self().name) features = features & entry.announced.features;
+    if (name != nodes_.self().name) version = std::min(version, entry.announced.protocol_version);
     nodes.push_back({name, StableNameOf(node), node.zone, RegistryNode::State::kActive, node.id});
   }
   Registry registry = FirstRegistry(cluster_id_, std::move(nodes), partitions,
-                                    static_cast<uint32_t>(settings_.replication_factor), features);
+                                    static_cast<uint32_t>(settings_.replication_factor));
+  registry.protocol_version = version;
   if (settings_.partitions_auto) MakeAutomatic(registry);
   return registry;
 }

@@ -38,6 +38,7 @@ NodeTable::NodeTable(const Settings& settings, const std::string& name,
   self_.host = settings.cluster_announce_ip;
   self_.hostname = settings.cluster_announce_hostname;
   self_.zone = settings.node_zone;
+  self_.protocol_version = kProtocolVersion;
   self_.connected = true;
 }
 
@@ -119,7 +120,7 @@ NodeTable::Update NodeTable::OnAnnouncement(const Announcement& announcement, in
   node.zone = announcement.zone;
   node.unfit = announcement.unfit;
   node.memory_level = announcement.memory_level;
-  node.lacks = FeatureSet::All().Without(announcement.features);
+  node.protocol_version = announcement.protocol_version;
   return node != before ? Update::kTopology : Update::kAnnouncementOnly;
 }
 

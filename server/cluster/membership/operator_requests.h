@@ -23,12 +23,6 @@ class OperatorRequests {
   std::optional<std::string> Add(Kind kind, std::string_view name, uint64_t now_ms);
   bool Cancel(Kind kind, std::string_view name);  // Returns whether the request was pending.
   void DropFinished(const Registry& registry, uint64_t now_ms);
-  // A client has tried to use one of kFeaturesOnDemand. This request does not expire.
-  void Want(Feature feature) {
-    if (!wanted_.Has(feature)) ++version_;
-    wanted_ = wanted_ | FeatureSet{feature};
-  }
-  FeatureSet wanted() const { return wanted_; }
 
   // Only one is pending at a time. It ends with OnRegistry, or expires.
   void Resize(ResizeRequest request, const Registry& registry, uint64_t now_ms);
@@ -43,7 +37,6 @@ class OperatorRequests {
 
  private:
   std::map<std::pair<Kind, std::string>, uint64_t> deadlines_ms_;
-  FeatureSet wanted_;
   std::optional<ResizeRequest> resize_;
   uint64_t resize_deadline_ms_ = 0;
   bool resize_granted_ = false;

@@ -6,25 +6,33 @@
 
 #include "base/parse_number.h"
 #include "server/cluster/membership/announcement.h"
+#include "server/cluster/membership/old_features.h"
 #include "server/cluster/membership/registry_slots.h"
 #include "server/cluster/membership/text_lines.h"
 
 namespace server {
 namespace {
 
-// A program that finds an unknown version reports it and stops.
-constexpr std::string_view kFirstVersion = "2";  // Written while there are no features.
-constexpr std::string_view kFixedVersion = "3";  // Written while 0.1.0 would miss nothing.
-constexpr std::string_view kVersion = "4";
+// A program that finds an unknown format reports it and stops. Formats 2 to 4 list features instead
+// of a protocol version, and each has only added lines.
+constexpr uint32_t kFirstFormat = 2;
+constexpr uint32_t kFormatOf040 = 4;
+constexpr uint32_t kFormat = 5;
 constexpr size_t kTextMax = 255;  // Limits a stable name or a zone.
 
-bool IsKnownVersion(std::string_view version) {
-  return version == kFirstVersion || version == kFixedVersion || version == kVersion;
-}
+struct RegistryVersions {
+  uint32_t format = 0;
+  uint32_t protocol = 0;
 
-bool NeedsVersion4(const Registry& registry) {
-  return registry.map.last_epoch() != 0 || registry.sizing != Sizing();
-}
+  void Read(std::string_view key, std::string_view value) {
+    if (key == "version") format = base::ParseNumber<uint32_t>(value).value_or(0);
+    if (key == "protocol-version") protocol = base::ParseNumber<uint32_t>(value).value_or(0);
+  }
+  bool AreKnown() const {
+    if (format == kFormat) return protocol > kProtocolOf040 && protocol <= kProtocolVersion;
+    return format >= kFirstFormat && format <= kFormatOf040;
+  }
+};
 
 bool IsPlain(char c) { return c > ' ' && c < 0x7f && c != '%' && c != '=' && c != ','; }
 
@@ -188,9 +196,6 @@ bool IsValid(const Registry& registry) {
   std::set<raft::NodeId> seats;
   for (const RegistryNode& node : registry.nodes) {
     if (!ids.insert(node.id()).second) return false;
-    if (node.state == RegistryNode::State::kDraining && !registry.features.Has(Feature::kDrain)) {
-      return false;
-    }
     if (node.state != RegistryNode::State::kRemoved && !seats.insert(node.seat).second)
       return false;
   }
@@ -238,6 +243,12 @@ void GroupPlacement::Replace(raft::NodeId from, raft::NodeId to) {
   } else {
     *found = to;
   }
+}
+
+void Registry::RaiseProtocolVersion(uint32_t version) {
+  assert(version >= kProtocolOf040);
+  protocol_version = std::max(protocol_version, version);
+  missing_features.clear();
 }
 
 const RegistryNode* Registry::Find(std::string_view name) const {
@@ -306,28 +317,27 @@ uint32_t StayingNodes(const Registry& registry) {
 }
 
 void MakeAutomatic(Registry& registry) {
-  if (!registry.features.Has(Feature::kSlots)) return;
   registry.sizing = {
       .partitions = registry.map.groups(), .automatic = true, .nodes = StayingNodes(registry)};
 }
 
 // Lines of key=value, ids in hexadecimal, free text with %XX:
-//   version=3  cluster=<40 hex>  revision=<n>  replication-factor=<n>
-//   features=<level>  feature-names=<name>,...    see EncodeFeatures; version 2 has neither
+//   version=5  cluster=<40 hex>  revision=<n>  replication-factor=<n>
+//   protocol-version=<n>                           version 4 has EncodeFeaturesWithout instead
 //   node=<name> <state> <seat> <stable name> <zone>
 //   dead=<name>                                    follows the line of such a node
 //   the lines of Encode(HealingRecord)
 //   control=<since> <replicas> <past> <recreated>
 //   place=<since> <replicas> <past> <recreated>      one a partition, in order
-// Version 4 adds the lines of registry_slots.h.
+//   the lines of registry_slots.h
 std::string Encode(const Registry& registry) {
-  const bool first = registry.features.empty();
-  const std::string_view old_version = first ? kFirstVersion : kFixedVersion;
-  std::string text = "version=" + std::string(NeedsVersion4(registry) ? kVersion : old_version) +
+  const bool is_for_040 = registry.protocol_version <= kProtocolOf040;
+  std::string text = "version=" + std::to_string(is_for_040 ? kFormatOf040 : kFormat) +
                      "\ncluster=" + registry.cluster_id +
                      "\nrevision=" + std::to_string(registry.revision) +
                      "\nreplication-factor=" + std::to_string(registry.replication_factor) + "\n";
-  if (!first) text += EncodeFeatures(registry.features);
+  text += is_for_040 ? EncodeFeaturesWithout(registry.missing_features)
+                     : "protocol-version=" + std::to_string(registry.protocol_version) + "\n";
   for (const RegistryNode& node : registry.nodes) {
     text += "node=" + node.name + " " + std::string(NameOf(node.state)) + " " + Hex(node.seat) +
             " " + Escaped(node.stable_name) + " " + Escaped(node.zone) + "\n";
@@ -341,13 +351,11 @@ std::string Encode(const Registry& registry) {
 
 std::optional<Registry> DecodeRegistry(std::string_view text) {
   Registry registry;
-  FeatureLines features;
-  bool versioned = false;
+  RegistryVersions versions;
   bool controlled = false;
   bool valid = true;
   ForEachLine(text, [&](std::string_view key, std::string_view value) {
-    if (key == "version") versioned = IsKnownVersion(value);
-    features.Read(key, value);
+    versions.Read(key, value);
     if (key == "cluster") registry.cluster_id = value;
     if (key == "revision") registry.revision = base::ParseNumber<uint64_t>(value).value_or(0);
     if (key == "replication-factor") {
@@ -373,27 +381,32 @@ std::optional<Registry> DecodeRegistry(std::string_view text) {
     }
   });
   // A missing final newline means that the text was truncated.
-  if (!versioned || !controlled || !valid || !text.ends_with('\n')) return std::nullopt;
-  registry.features = features.known();
-  if (!features.unknown().empty() || !IsValid(registry)) return std::nullopt;
+  if (!versions.AreKnown() || !controlled || !valid || !text.ends_with('\n')) return std::nullopt;
+  registry.protocol_version = versions.protocol;
+  if (versions.format <= kFormatOf040) {
+    registry.missing_features = FeaturesMissingIn(text);
+    const bool has_all =
+        HasAllUsefulFeatures(registry.missing_features, registry.placements.size());
+    registry.protocol_version = has_all ? kProtocolOf040 : 0;
+  }
+  if (!IsValid(registry)) return std::nullopt;
   if (!DecodeSlotLines(text, registry)) return std::nullopt;
   return registry;
 }
 
 std::string WhyNotARegistry(std::string_view text) {
-  std::string version;
-  FeatureLines features;
-  ForEachLine(text, [&](std::string_view key, std::string_view value) {
-    if (key == "version") version = value;
-    features.Read(key, value);
-  });
-  if (!version.empty() && !IsKnownVersion(version)) {
-    return "its cluster document is of version " + version + ", this program reads versions " +
-           std::string(kFirstVersion) + " to " + std::string(kVersion);
+  RegistryVersions versions;
+  ForEachLine(text,
+              [&](std::string_view key, std::string_view value) { versions.Read(key, value); });
+  if (versions.protocol > kProtocolVersion) {
+    return "its cluster speaks protocol version " + std::to_string(versions.protocol) +
+           ", and this program " + std::to_string(kProtocolVersion) +
+           ": a node cannot go back to an older release once all have run the newer one";
   }
-  if (!features.unknown().empty()) {
-    return "its cluster uses features that this program lacks (" + features.unknown() +
-           "): a node cannot go back to an older version once all have run the newer one";
+  if (versions.format != 0 && (versions.format < kFirstFormat || versions.format > kFormat)) {
+    return "its cluster document is of version " + std::to_string(versions.format) +
+           ", this program reads versions " + std::to_string(kFirstFormat) + " to " +
+           std::to_string(kFormat);
   }
   return "its cluster document is damaged";
 }

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
-#include "server/call/features.h"
+#include "server/call/protocol_version.h"
 #include "server/cluster/healing/healing_state.h"
 #include "server/partition/replica/replica_id.h"
 
@@ -23,18 +23,6 @@ inline constexpr size_t kRegistryNodesMax = 1000;
 inline constexpr size_t kReplicasMax = 16;      // Per partition.
 inline constexpr size_t kControlVotersMax = 5;  // The control group's largest target size.
 
-// The features that a cluster adopts as soon as all members support them.
-constexpr FeatureSet WantedFeatures(bool forwards, size_t partitions) {
-  return forwards && partitions > 1 ? kDefaultFeatures | FeatureSet{Feature::kTransactions}
-                                    : kDefaultFeatures;
-}
-
-// Those of a cluster that forms without data, under `cluster-features on-demand`.
-constexpr FeatureSet FirstFeatures(bool forwards, size_t partitions) {
-  return WantedFeatures(forwards, partitions)
-      .Without({Feature::kPieces, Feature::kCommits, Feature::kUnreadable});
-}
-
 // An edit without the control group starts a new epoch: its revision is a later multiple of this
 // number. It thus supersedes whatever the old control group has committed, or may still commit.
 inline constexpr uint64_t kRevisionsPerEpoch = 1'000'000'000;
@@ -42,8 +30,8 @@ constexpr uint64_t EpochOf(uint64_t revision) { return revision / kRevisionsPerE
 
 struct RegistryNode {
   // A node that left or was replaced stays listed as removed, so that its id is never reused. A
-  // draining node stays a member but is assigned no replicas; that state needs Feature::kDrain.
-  // A dead node is like a draining one until it returns. Version 0.1.0 takes it for active.
+  // draining node stays a member but is assigned no replicas. A dead node is like a draining one
+  // until it returns.
   enum class State : uint8_t { kActive, kDead, kDraining, kLeaving, kRemoved };
 
   std::string name;  // 40 hex digits.
@@ -68,7 +56,7 @@ struct Founding {
   bool operator==(const Founding&) const = default;
 };
 
-// The partitions that the cluster should have. Any change needs Feature::kSlots.
+// The partitions that the cluster should have.
 struct Sizing {
   uint32_t partitions = 0;  // Including one for each isolated slot. 0: those that it formed with.
   bool automatic = false;   // The controller chooses their number.
@@ -103,9 +91,10 @@ struct Registry {
   std::string cluster_id;  // 40 hex digits.
   uint64_t revision = 1;
   uint32_t replication_factor = 1;
-  // All members support these, and none is ever removed. Data may depend on them, so a version
-  // that lacks one can no longer join.
-  FeatureSet features = {};
+  // All members speak this version. Data may depend on it, so it never falls, and an older node is
+  // refused. It is 0 while a cluster of an earlier release lacks features; see old_features.h.
+  uint32_t protocol_version = kProtocolVersion;
+  std::string missing_features = {};  // Only in a revision that an earlier release has written.
   std::vector<RegistryNode> nodes;
   std::vector<GroupPlacement> placements;  // Indexed by partition.
   GroupPlacement control;
@@ -114,6 +103,9 @@ struct Registry {
   Sizing sizing;
   Generation retired_generation = 0;  // The highest that a retired group has used.
   bool operator==(const Registry&) const = default;
+
+  // Raises protocol_version to at least `version`, which includes all features of 0.4.0.
+  void RaiseProtocolVersion(uint32_t version);
 
   // Returns null if the node was never a member. Removed nodes are found.
   const RegistryNode* Find(std::string_view name) const;
@@ -134,7 +126,7 @@ struct Registry {
 
 // Counts the members that are not leaving.
 uint32_t StayingNodes(const Registry& registry);
-// Lets a new cluster choose its number of partitions, if it has Feature::kSlots.
+// Lets a new cluster choose its number of partitions.
 void MakeAutomatic(Registry& registry);
 
 std::string Encode(const Registry& registry);

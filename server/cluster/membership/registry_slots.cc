@@ -47,8 +47,7 @@ class SlotFields {
 bool HasValidSizing(const Registry& registry) {
   const Sizing& sizing = registry.sizing;
   if (sizing == Sizing()) return true;
-  return sizing.partitions > sizing.isolated.size() && sizing.partitions <= discovery::kSlots &&
-         registry.features.Has(Feature::kSlots);
+  return sizing.partitions > sizing.isolated.size() && sizing.partitions <= discovery::kSlots;
 }
 
 bool HasValidFoundings(const Registry& registry) {
@@ -107,7 +106,7 @@ bool DecodeSlotLines(std::string_view text, Registry& registry) {
     } else if (key == "map") {
       contents.last_epoch = in.Next<uint32_t>();
       registry.retired_generation = in.Next<Generation>();
-      valid = valid && contents.last_epoch != 0 && registry.features.Has(Feature::kSlots);
+      valid = valid && contents.last_epoch != 0;
     } else if (key == "share") {
       contents.shares.push_back({in.Next<uint32_t>(), in.Rest<discovery::SlotSet>()});
     } else if (key == "move") {

@@ -5,7 +5,6 @@
 //   share=<epoch> <slots>                      one a partition, in order, also for retired ones
 //   move=<epoch> <from> <to> <slots>
 //   founded=<partition> <revision> <generation> <epoch>
-// With Feature::kTogether:
 //   home=<home epoch> <HomeKeys>
 //   regroup=<epoch> <from> <to> <HomeKeys>
 #pragma once

@@ -62,7 +62,7 @@ bool LocalIdentity::AdmitsUnproven(const Announcement& peer, bool dialled) const
 
 bool LocalIdentity::Accepts(const Announcement& announcement, const std::string& host,
                             PeerObserver& observer) const {
-  if (const auto why = WhyIncompatible(announcement, features_)) {
+  if (const auto why = WhyIncompatible(announcement, cluster_version_)) {
     observer.OnIncompatible(announcement, host, *why);
     return false;
   }

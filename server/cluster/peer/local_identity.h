@@ -27,7 +27,7 @@ class LocalIdentity {
   LocalIdentity();
 
   void SetCluster(const std::string& cluster_id);
-  void set_features(FeatureSet features) { features_ = features; }
+  void set_cluster_version(uint32_t version) { cluster_version_ = version; }
   void set_removed(std::set<raft::NodeId> nodes) { removed_ = std::move(nodes); }
   void set_fenced(std::set<raft::NodeId> nodes) { fenced_ = std::move(nodes); }
   void SetAnnouncement(const Announcement& announcement);
@@ -62,7 +62,7 @@ class LocalIdentity {
 
   std::string cluster_id_;
   uint64_t incarnation_ = 0;
-  FeatureSet features_;  // The cluster's.
+  uint32_t cluster_version_ = 0;  // Registry::protocol_version
   std::set<raft::NodeId> removed_;
   std::set<raft::NodeId> fenced_;
   Announcement announcement_;

@@ -77,8 +77,8 @@ class Peers {
   void SetCluster(const std::string& cluster_id) { identity_.SetCluster(cluster_id); }
   // Applies to future links. Open links stay.
   void SetCredentials(const PeerCredentials& credentials) { identity_.SetCredentials(credentials); }
-  // Nodes that lack one of these are refused. See Registry::features.
-  void RequireFeatures(FeatureSet features) { identity_.set_features(features); }
+  // Older nodes are refused. See Registry::protocol_version.
+  void RequireProtocol(uint32_t version) { identity_.set_cluster_version(version); }
   // Raft messages from these nodes are dropped, because groups may have restarted without them.
   void SetRemoved(const std::set<raft::NodeId>& nodes) { identity_.set_removed(nodes); }
   // Likewise, except for the control group. See HealingRecord::fenced.

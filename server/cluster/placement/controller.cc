@@ -18,21 +18,32 @@ bool Has(const std::vector<raft::NodeId>& ids, raft::NodeId id) {
   return std::find(ids.begin(), ids.end(), id) != ids.end();
 }
 
-// Adopts a feature once all members support it. A disconnected member blocks this, because it may
-// return with an older version.
-void AdoptFeatures(Round& round) {
-  const bool forwards = std::ranges::any_of(round.facts().nodes, &NodeFacts::forwards);
-  FeatureSet added =
-      WantedFeatures(forwards, round.next().placements.size()).Without(round.next().features);
-  added = added.Without(kFeaturesOnDemand.Without(round.facts().wanted));
+// Returns a member that this node does not reach, and that some connected member does not list as
+// absent. It may run a version before 0.4.0, whose links this node refuses. Null if there is none.
+const RegistryNode* FindUnreachedMember(const Round& round) {
+  for (const RegistryNode& node : round.next().nodes) {
+    if (node.state == State::kRemoved || round.IsConnected(node.id())) continue;
+    const auto may_reach = [&](const NodeFacts& other) {
+      return other.connected && round.next().IsMember(other.name) &&
+             std::ranges::count(other.absent, node.name) == 0;
+    };
+    if (std::ranges::any_of(round.facts().nodes, may_reach)) return &node;
+  }
+  return nullptr;
+}
+
+// A disconnected member holds the version back, because it may return with the last release.
+void RaiseProtocolVersion(Round& round) {
+  uint32_t common = kProtocolVersion;
   for (const RegistryNode& node : round.next().nodes) {
     if (node.state == State::kRemoved) continue;
     const NodeFacts* facts = round.FactsOf(node);
-    added = added & (facts != nullptr && facts->connected ? facts->features : FeatureSet());
+    const bool is_known = facts != nullptr && facts->connected;
+    common = std::min(common, is_known ? facts->protocol_version : kProtocolOf040);
   }
-  if (added.empty()) return;
-  round.next().features = round.next().features | added;
-  round.Log("all members have these features, which are now in use: " + added.Names());
+  round.next().RaiseProtocolVersion(std::max(common, kProtocolOf040));
+  if (round.next().protocol_version != round.registry().protocol_version)
+    round.Log("it speaks protocol version " + std::to_string(round.next().protocol_version));
 }
 
 void UpdateAddressesAndZones(Round& round) {
@@ -240,8 +251,13 @@ void FinishLeaving(Round& round) {
 
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache) {
   Round round(registry, facts);
+  if (registry.protocol_version < kProtocolOf040) {
+    // Any edit adopts all features of 0.4.0, and would shut out an older member that still runs.
+    if (const RegistryNode* node = FindUnreachedMember(round))
+      return {std::nullopt, {"it waits for node " + node->name + " to connect or to stay away"}};
+  }
   CompleteSlotMoves(round);
-  AdoptFeatures(round);
+  RaiseProtocolVersion(round);
   ChangeSizing(round);
   RepairAndAdmit(round);
   UpdateAddressesAndZones(round);

@@ -28,8 +28,7 @@ struct NodeFacts {
   std::string cluster;      // Empty: it belongs to none.
   std::string stable_name;  // Empty while unknown.
   std::string zone;
-  FeatureSet features = {};
-  bool forwards = false;
+  uint32_t protocol_version = kProtocolVersion;
   bool connected = false;
   uint64_t gone_ms = 0;  // How long it has been disconnected, capped at kGoneAfterMs.
   uint64_t registry = 0;
@@ -57,7 +56,6 @@ struct ControlFacts {
   std::set<std::string> undrain;
   std::set<std::string> give_up;
   HealingPolicy healing;
-  FeatureSet wanted;  // See Announcement::wants.
   // The most partitions that may change members at once, for balance or for a leaving node. Repairs
   // are exempt.
   size_t moves_max = 2;
@@ -126,8 +124,8 @@ struct RebalanceProgress {
 RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts,
                              TargetCache& cache);
 
-// Builds the registry of revision 1. All nodes must be active and support `features`.
+// Builds the registry of revision 1. All nodes must be active.
 Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, uint32_t partitions,
-                       uint32_t replication_factor, FeatureSet features);
+                       uint32_t replication_factor);
 
 }  // namespace server

@@ -67,9 +67,6 @@ std::optional<std::string> WhyNotDrain(const Registry& registry, const ControlFa
                                        std::string_view name) {
   const RegistryNode* node = registry.Find(name);
   if (node == nullptr) return "Unknown node " + std::string(name);
-  if (!registry.features.Has(Feature::kDrain)) {
-    return "Nodes can be drained once all members run a version that knows it";
-  }
   if (node->state == State::kDraining) return "The node is being drained";
   if (node->state != State::kActive && node->state != State::kDead)
     return "The node is leaving or has left";
@@ -137,11 +134,10 @@ RebalanceProgress ProgressOf(const Registry& registry, const ControlFacts& facts
 }
 
 Registry FirstRegistry(std::string cluster_id, std::vector<RegistryNode> nodes, uint32_t partitions,
-                       uint32_t replication_factor, FeatureSet features) {
+                       uint32_t replication_factor) {
   Registry registry;
   registry.cluster_id = std::move(cluster_id);
   registry.replication_factor = replication_factor;
-  registry.features = features;
   registry.map = discovery::PartitionMap(partitions);
   registry.nodes = std::move(nodes);
   for (RegistryNode& node : registry.nodes) node.seat = node.id();

@@ -31,7 +31,6 @@ const FactCollector::Collected& FactCollector::Collect(const Registry& registry,
       .version = nodes_.version() + leaders_.version() + requests_.version() + outages_.version() +
                  slots_.version(),
       .moves_max = static_cast<size_t>(settings_.rebalance_max_moves),
-      .forwards = settings_.forwards(),
       .lost = events_.lost(),
       .stranded = events_.stranded ? events_.stranded() : std::vector<StrandedReplica>(),
       .partition_size_max = settings_.partition_size_max,
@@ -75,8 +74,7 @@ NodeFacts FactCollector::FactsOf(const NodeTable::Entry& entry, const Registry& 
           .cluster = own ? registry.cluster_id : announced.cluster,
           .stable_name = StableNameOf(entry.node),
           .zone = entry.node.zone,
-          .features = own ? FeatureSet::All() : announced.features,
-          .forwards = own ? sources_.forwards : announced.forwards,
+          .protocol_version = entry.node.protocol_version,
           .connected = connected,
           .gone_ms = gone_ms,
           .registry = own ? registry.revision : announced.registry,
@@ -94,7 +92,6 @@ Calm FactCollector::CalmOf(const Registry& registry, uint64_t now_ms) {
     revision_since_ms_ = now_ms;
   if (std::exchange(leaders_version_, leaders_.version()) != leaders_.version())
     leaders_since_ms_ = now_ms;
-  if (!registry.features.Has(Feature::kSlots)) return Calm::kNo;
   const uint64_t calm_ms = now_ms - revision_since_ms_;
   if (std::min(calm_ms, now_ms - leaders_since_ms_) >= kCalmLongMs) return Calm::kLong;
   return calm_ms >= kCalmSecondsMs ? Calm::kSeconds : Calm::kNo;
@@ -188,9 +185,7 @@ void FactCollector::AddRequests(ControlFacts& facts, const NodeIds& removed) con
     add(facts.drain, entry.announced.drain);
     add(facts.undrain, entry.announced.undrain);
     add(facts.give_up, entry.announced.give_up);
-    facts.wanted = facts.wanted | entry.announced.wants;
   }
-  facts.wanted = facts.wanted | requests_.wanted();
   add(facts.forget, requests_.Names(OperatorRequests::Kind::kForget));
   add(facts.drain, requests_.Names(OperatorRequests::Kind::kDrain));
   add(facts.undrain, requests_.Names(OperatorRequests::Kind::kUndrain));

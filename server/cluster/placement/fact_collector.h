@@ -44,7 +44,6 @@ class FactCollector {
   struct Sources {
     uint64_t version = 0;  // The sum of their versions, which only increase.
     size_t moves_max = 0;
-    bool forwards = false;
     std::vector<LostReplica> lost;
     std::vector<StrandedReplica> stranded;
     int64_t partition_size_max = 0;

@@ -197,9 +197,7 @@ void StartRegrouping(Round& round) {
   Registry& next = round.next();
   if (!next.map.moves().empty()) return;
   if (next.map.partitions() == 1) return next.map.ClearHome();
-  if (round.facts().moves_max == 0) return;
-  const FeatureSet needed{Feature::kSlots, Feature::kTogether};
-  if (!needed.Without(round.registry().features).empty() || !AllUseTransactions(round)) return;
+  if (round.facts().moves_max == 0 || !AllUseTransactions(round)) return;
   for (uint32_t id = 0; id < next.map.partitions(); ++id) {
     if (!round.IsSettled(id) || MeasureAtRest(next, round.facts(), id) == nullptr) return;
   }

@@ -239,7 +239,6 @@ bool IsStalled(const Round& round, uint32_t id) {
 
 bool AllUseTransactions(const Round& round) {
   const Registry& registry = round.registry();
-  if (!registry.features.Has(Feature::kTransactions)) return false;
   if (registry.map.version() != 0) return true;
   return std::ranges::none_of(round.facts().nodes, [&](const NodeFacts& node) {
     return node.connected && node.registry < registry.revision && registry.IsMember(node.name);
@@ -258,7 +257,6 @@ void CompleteSlotMoves(Round& round) {
 
 void ChangeSizing(Round& round) {
   Registry& next = round.next();
-  if (!next.features.Has(Feature::kSlots)) return;
   for (const ResizeRequest& request : round.facts().resize) {
     if (request.serial != next.sizing.serial || WhyNotResize(next, round.facts(), request))
       continue;
@@ -273,9 +271,6 @@ void ChangeSizing(Round& round) {
     round.Log("the replication factor is " + std::to_string(next.replication_factor) +
               round.UnderReplicationWarning());
   }
-  // Every version with kSlots supports transactions.
-  if (WantedPartitions(next) != next.map.groups())
-    next.features = next.features | FeatureSet{Feature::kTransactions};
   RetireGroups(round);
 }
 

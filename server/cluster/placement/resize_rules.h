@@ -12,8 +12,8 @@ namespace server {
 // is founded again.
 bool NeverHadSlots(const Registry& registry, uint32_t id);
 
-// Without transactions, a command for all partitions visits them one by one, and could miss keys
-// that move meanwhile.
+// A node of 0.4.0 may not use transactions before it knows of the first split. Its commands for all
+// partitions then visit them one by one, and could miss keys that move meanwhile.
 bool AllUseTransactions(const Round& round);
 
 // Runs first, because all other rules must see the present owners of the slots.

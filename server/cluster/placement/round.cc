@@ -96,13 +96,13 @@ void Round::Forget(raft::NodeId node) {
 
 Decision Round::Finish(uint64_t revision) {
   if (next_ == registry_) return {std::nullopt, std::move(why_)};
-  assert(registry_.features.Without(next_.features).empty());  // Logs may depend on any of them.
+  next_.RaiseProtocolVersion(kProtocolOf040);  // The edit may need any feature of that release.
+  assert(next_.protocol_version >= registry_.protocol_version);  // Logs may depend on it.
   assert(next_.cluster_id == registry_.cluster_id);
   next_.revision = revision;
   // Logs may hold the epochs of moves that only the lost revisions listed.
   constexpr discovery::SlotEpoch kEpochsPossiblyLost = 1 << 16;
-  if (EpochOf(revision) != EpochOf(registry_.revision) && next_.features.Has(Feature::kSlots))
-    next_.map.SkipEpochs(kEpochsPossiblyLost);
+  if (EpochOf(revision) != EpochOf(registry_.revision)) next_.map.SkipEpochs(kEpochsPossiblyLost);
   for (const uint32_t group : touched_) next_.PlacementOf(group)->since = revision;
   return {std::move(next_), std::move(why_)};
 }

@@ -120,14 +120,13 @@ uint64_t LeastFreeBytes(const Registry& registry, const ControlFacts& facts) {
   return least;
 }
 
-// The load may be the reason for the present partitions, and version 0.3.0 would split them again.
+// The load may be the reason for the present partitions.
 bool MayMergeOneRedis(const Registry& registry, const ControlFacts& facts, uint32_t nodes) {
   constexpr uint64_t kLightLoad = 5000;
-  const auto is_absent_or_older = [&](const NodeFacts& node) {
-    return registry.IsMember(node.name) &&
-           !(node.connected && node.features.Has(Feature::kUnreadable));
+  const auto is_absent = [&](const NodeFacts& node) {
+    return registry.IsMember(node.name) && !node.connected;
   };
-  if (std::ranges::any_of(facts.nodes, is_absent_or_older)) return false;
+  if (std::ranges::any_of(facts.nodes, is_absent)) return false;
   if (registry.sizing.nodes == 0) return true;  // An operator has asked.
   const uint64_t free_bytes = LeastFreeBytes(registry, facts);
   uint64_t load = 0;
@@ -201,13 +200,9 @@ std::optional<std::string> WhyNotResize(const Registry& registry, const ControlF
   // Place might keep the replicas of an absent node, and drop those that work.
   const bool drops_replicas =
       request.kind == ResizeKind::kReplicationFactor && request.value < registry.replication_factor;
-  const bool adopts = !registry.features.Has(Feature::kSlots);
   for (const NodeFacts& node : facts.nodes) {
-    if (!registry.IsMember(node.name)) continue;
-    if (!node.connected && (adopts || drops_replicas))
+    if (drops_replicas && registry.IsMember(node.name) && !node.connected)
       return "Node " + node.name + " is not connected";
-    if (adopts && !node.features.Has(Feature::kSlots))
-      return "This command can be used once all nodes run a version that knows it";
   }
   return std::nullopt;
 }

@@ -133,7 +133,6 @@ std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& ke
   const bool is_due =
       !is_fresh || (item->expires() && item->expire_at_ms() - call.now_ms < options.early_ms);
   if (is_due && (item == nullptr || !item->is_leased(call.now_ms))) {
-    if (!call.Require(Feature::kCache)) return std::nullopt;
     if (item == nullptr && !HasRoomForKey(call)) return std::nullopt;
     const storage::KeyLease lease{call.Random() | 1, call.now_ms + options.lease_ms};
     item = PutLease(call, key, item, lease);
@@ -200,7 +199,7 @@ void CacheGet(Call& call) {
 void CacheSet(Call& call) {
   std::string tags;
   const std::optional<StoreOptions> options = ParseStoreOptions(call, tags);
-  if (!options || !call.Require(Feature::kCache)) return;
+  if (!options) return;
   StoreValue(call, call.Hash(call.args[1]), call.args[2], *options) ? call.reply.Ok()
                                                                     : call.reply.Null();
 }

@@ -50,8 +50,7 @@ struct StoreOptions {
   storage::Tags tags = {};  // See AddTags.
 };
 
-// Returns false if the lease was overtaken. With a stale time or tags, the caller must have called
-// Call::Require(Feature::kCache).
+// Returns false if the lease was overtaken.
 bool StoreValue(Call& call, const storage::HashedKey& key, std::string_view value,
                 const StoreOptions& options);
 

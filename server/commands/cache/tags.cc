@@ -38,7 +38,6 @@ void CacheTag(Call& call) {
   std::string tags;
   std::string_view why = AddTags(call.args.subspan(2), tags);
   if (!why.empty()) return call.reply.Error(why);
-  if (!call.Require(Feature::kCache)) return;
   storage::Item* item = call.FindEvenHidden(key);
   if (item == nullptr || item->hidden()) return call.reply.Null();
 

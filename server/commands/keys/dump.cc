@@ -79,10 +79,10 @@ storage::ItemPtr TakePayload(Call& call, const storage::rdb::Payload& payload, s
                                                     .memory_use = base::MemoryUse::kData});
   constexpr uint64_t kArgumentBytesMax = 512 << 20;
   if (item != nullptr && (in.longest_string() <= kArgumentBytesMax || call.applying())) return item;
-  // A client may exceed that only with a string that holds many elements. Version 0.2.0 refuses it.
+  // A client may exceed that only with a string that holds many elements.
   if (item != nullptr &&
       (item->type() == storage::Type::kFamily || item->type() == storage::Type::kStream))
-    return call.Require(Feature::kPieces) ? std::move(item) : nullptr;
+    return item;
   if (in.lacks_memory()) {
     call.reply.Error(kNoMemoryForCommand);
     return nullptr;
@@ -227,19 +227,14 @@ void Restore(Call& call) {
   if (!payload) return call.reply.Error("ERR DUMP payload version or checksum are wrong");
   storage::ItemPtr item = TakePayload(call, *payload, key.key, expire_at_ms);
   if (item == nullptr) return;
-  if (item->type() == storage::Type::kFamily &&
-      !call.Require(FamilyOf(item->family().type()).feature))
-    return;
   // Followers must hold the value too, and its request has shown only the payload's size.
   const size_t expansion =
       item->memory_bytes() - std::min(item->memory_bytes(), call.args[3].size());
   if (!CommandMemory(call).Check({.built = expansion})) return;
   if (!MayDetachDeadlines(call, *item)) return;
   const std::vector<FieldDeadline> deadlines = DetachDeadlines(call, *item);
-  if (item->type() == storage::Type::kStream && !call.MayLog(Feature::kStreams))
-    item->stream().ForgetProducers();
-  // Re-encode payloads that Redis 7.0 cannot read, because replicas may be that old. A stream may
-  // have had wrong counters, which 0.1.0 refuses.
+  // Re-encode payloads that Redis 7.0 cannot read, because a replica may be such a Redis. A
+  // stream may have had wrong counters.
   const bool is_portable = payload->version <= storage::rdb::kVersion && deadlines.empty() &&
                            item->type() != storage::Type::kStream;
   std::string own;

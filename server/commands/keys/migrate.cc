@@ -1,8 +1,8 @@
 // MIGRATE: moves keys to another server, Redis or LoomCache.
 //
 // Other clients are served meanwhile, but their writes to these keys wait (MigrationHold). A write
-// that was on its way already, or comes through a node of 0.3.0, can still change a key in transit.
-// So each key is watched before it is read, and is sent again instead of deleted if it has changed.
+// that was on its way already can still change a key in transit. So each key is watched before it
+// is read, and is sent again instead of deleted if it has changed.
 #include <algorithm>
 #include <charconv>
 #include <memory>

@@ -23,9 +23,9 @@ inline constexpr Flags kStagingEffect = kWrite | kInternal | kOwnEffect;
 // clang-format off
 inline constexpr Command kStagingCommands[] = {
     {"restore.piece", 6, kStagingCommand | kGrows | Verb::kRestore, {1, 1, 1}, RestorePiece, nullptr,
-     "generic", "", "Stages the next piece of a large value", {}, Feature::kPieces},
+     "generic", "", "Stages the next piece of a large value"},
     {"restore.finish", 4, kStagingCommand, {1, 1, 1}, RestoreFinish, nullptr,
-     "generic", "", "Stores a value that RESTORE.PIECE has staged", {}, Feature::kPieces},
+     "generic", "", "Stores a value that RESTORE.PIECE has staged"},
 
     {"staged.add", 5, kStagingEffect | kGrows | Verb::kStage, {}, ApplyStagedAdd, nullptr,
      "generic", "", "Internal: adds a piece to a staged value"},

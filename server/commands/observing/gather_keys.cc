@@ -6,6 +6,7 @@
 
 #include "base/field_codec.h"
 #include "server/api/ask_peers.h"
+#include "server/call/errors.h"
 #include "server/call/replies.h"
 #include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/observations.h"

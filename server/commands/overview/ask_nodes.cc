@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "server/call/errors.h"
 #include "server/commands/observing/observations.h"
 #include "server/commands/overview/overview.h"
 #include "server/commands/session/client_description.h"

@@ -87,11 +87,6 @@ std::vector<Finding> ChecklistOf(const Status& status) {
   if (!status.cluster.backup && !status.is_cache)
     open.push_back({"never-backed-up", Severity::kWarning, "The store has never been backed up.",
                     "Schedule loomcache-admin backup, and try a restore."});
-  if (!status.unused_features.empty())
-    open.push_back(
-        {"unused-features", Severity::kWarning,
-         "The cluster does not use these features: " + status.unused_features.Names() + ".",
-         "If you will not go back to an older version, set cluster-features to all."});
   return open;
 }
 

@@ -227,10 +227,6 @@ std::string StatusReply(const Services& services, const std::string& local_host,
   Status status = StatusOf(*topology, std::move(cluster), std::move(reports));
   status.now_ms = static_cast<uint64_t>(services.wall_ms());
   status.is_cache = services.settings().profile == Profile::kCache;
-  FeatureSet useful = kFeaturesOnDemand.Without(kFeaturesOnNeed);
-  if (!topology->weighed_patterns.empty()) useful = useful | FeatureSet{Feature::kTogether};
-  if (topology->formed && status.clustered)
-    status.unused_features = useful.Without(services.state.features);
   if (!status.clustered) status.nodes.front().node.name = status.cluster.own_id;
   std::string reply;
   resp::Writer out(reply, version);

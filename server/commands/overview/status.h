@@ -54,7 +54,6 @@ struct Status {
   bool formed = true;
   bool has_majority = true;
   bool is_cache = false;
-  FeatureSet unused_features;  // Those that `cluster-features all` would adopt.
   ClusterFacts cluster;
   size_t self = 0;
   std::vector<NodeRow> nodes;  // Ordered by name.
@@ -63,8 +62,7 @@ struct Status {
   uint64_t data_bytes = 0;
 };
 
-// `reports` are those of the nodes that have answered. It leaves `now_ms`, `is_cache` and
-// `unused_features` unset.
+// `reports` are those of the nodes that have answered. It leaves `now_ms` and `is_cache` unset.
 Status StatusOf(const Topology& topology, ClusterFacts cluster,
                 std::map<raft::NodeId, NodeFacts> reports);
 

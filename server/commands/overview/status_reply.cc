@@ -52,6 +52,7 @@ void WriteCluster(const Status& status, const Topology& topology, const Settings
   map.TextIfSet("view",
                 status.clustered ? kViewWords[static_cast<size_t>(settings.cluster_view)] : "");
   map.Text("profile", status.is_cache ? "cache" : "store");
+  map.Number("protocol-version", topology.protocol_version);
   map.Number("self", status.self);
   map.Number("replication-factor", cluster.replication_factor);
   map.Number("partitions", status.formed ? topology.map.partitions() : 0);

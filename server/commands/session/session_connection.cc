@@ -108,8 +108,6 @@ void Select(SessionCall& call) {
   if (!FitsInt32(*index)) return call.reply.Error(kNotA32BitInteger);
   if (*index < 0 || *index >= call.node.settings().databases)
     return call.reply.Error(kNoSuchDatabase);
-  if (*index >= storage::kLowDatabases && !call.node.state.features.Has(Feature::kDatabases))
-    return call.reply.Error(kNotYetAdoptedError);
   call.session.database = static_cast<int>(*index);
   call.reply.Ok();
 }

@@ -73,13 +73,13 @@ inline constexpr Command kConfigSubcommands[] = {
      "server", "2.0.0", "Changes settings: all of them, or none"},
     {"config|setlocal", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
      ConfigSetLocal, "server", "", "Changes settings on this node only",
-     {}, Feature::kNone, "config|set"},
+     {}, "config|set"},
     {"config|shared", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigShared,
      "server", "", "Shows the values that the cluster stores for all nodes",
-     {}, Feature::kNone, "config|get"},
+     {}, "config|get"},
     {"config|unset", -3, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
      ConfigUnset, "server", "", "Drops shared values, so that each node uses its own",
-     {}, Feature::kNone, "config|set"},
+     {}, "config|set"},
 };
 // clang-format on
 

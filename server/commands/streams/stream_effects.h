@@ -51,7 +51,7 @@ class DeliveryMemory {
 
 // Logs that these entries were released in this order: as an XCLAIM at time 0 for the empty name
 // (see storage/types/stream_group.h), which all replicas know. XCLAIM would drop a deleted entry,
-// so that is logged as XNACK, which needs Feature::kStreams.
+// so that is logged as XNACK.
 void LogReleased(Call& call, const GroupName& name, const storage::Stream& stream,
                  std::span<const storage::PendingEntry> entries);
 void LogAcknowledged(Call& call, const GroupName& name, std::span<const storage::StreamId> ids);

@@ -225,9 +225,6 @@ void XGroupDelConsumer(Call& call) {
     if (!call.MayUse(2 * group.pending().size() * sizeof(storage::PendingEntry))) return;
     released = group.Released();
   }
-  if (!call.MayLog(Feature::kStreams)) {
-    std::erase_if(released, [&](const auto& entry) { return !found.stream->Contains(entry.id); });
-  }
   DeliveryMemory memory(call, found.name(call), storage::kNoOwner, /*alike=*/false);
   memory.AddIds(released.size());
   if (!memory.Check()) return;

@@ -109,7 +109,6 @@ void RemoveExpiredMessages(const Call& call, storage::Stream& stream) {
 }
 
 void XCfgSet(Call& call) {
-  if (!call.Require(Feature::kStreams)) return;
   const storage::HashedKey key = call.Hash(call.args[1]);
   const auto found = call.FindStream(key);
   if (!found.ok) return;
@@ -135,7 +134,6 @@ void XCfgSet(Call& call) {
 }
 
 void XIdmpRecord(Call& call) {
-  if (!call.Require(Feature::kStreams)) return;
   const std::optional<storage::StreamId> id = ParseStreamId(call.args[4]);
   if (!id) return call.reply.Error(kInvalidStreamId);
   const storage::StreamMessage message{.producer = call.args[2], .name = call.args[3]};

@@ -82,21 +82,16 @@ void XNack(Call& call) {
 
   std::optional<Change> change;
   std::vector<storage::PendingEntry> released;
-  size_t kept = 0;
   for (const storage::StreamId id : *ids) {
     const storage::PendingEntry* pending = found.group->FindPending(id);
     const bool exists = found.stream->Contains(id);
     if (pending == nullptr && !(request->force && (exists || FromOwnLog(call)))) continue;
-    if (!exists && !call.MayLog(Feature::kStreams)) {
-      ++kept;  // It keeps its owner, as in version 0.1.0.
-      continue;
-    }
     if (!change) change.emplace(call, found.item, found.key);
     released.push_back({.id = id, .deliveries = DeliveriesAfter(*request, pending)});
     found.group->Release(id, released.back().deliveries);
   }
   LogReleased(call, found.name(call), *found.stream, released);
-  call.reply.Integer(static_cast<int64_t>(released.size() + kept));
+  call.reply.Integer(static_cast<int64_t>(released.size()));
 }
 
 }  // namespace server::commands

@@ -168,7 +168,6 @@ void XAdd(Call& call) {
     return call.reply.Error("ERR wrong number of arguments for 'xadd' command");
   }
   const bool is_idempotent = !options->producer.empty();
-  if (is_idempotent && !call.Require(Feature::kStreams)) return;
   if (options->id == storage::kStreamIdMin) {
     return call.reply.Error("ERR The ID specified in XADD must be greater than 0-0");
   }

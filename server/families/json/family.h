@@ -101,7 +101,6 @@ inline constexpr const storage::FamilyType* kTypes[] = {&Document::kType};
 inline constexpr Family kFamily = {.category = "json",
                                    .module = "ReJSON",
                                    .module_version = 80000,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

@@ -209,7 +209,7 @@ void MSet(Call& call) {
     return call.reply.Error("ERR wrong number of arguments for 'json.mset' command");
   }
   const std::optional<std::vector<Triplet>> values = CheckTriplets(call);
-  if (!values || !call.Require(kFamily.feature)) return;
+  if (!values) return;
   bool stored_all = true;
   for (size_t i = 1; i < call.args.size(); i += 3) {
     const auto& [value, granted_bytes] = (*values)[i / 3];

@@ -99,11 +99,11 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Pages through the rows of FT.AGGREGATE", kCursorCommands},
 
     {"ft.sugadd", -4, kFamilyWrite | kGrows, {1, 1, 1}, suggestions::Add, nullptr,
-     "search", "8.0.0", "Adds a text to a dictionary of suggestions", {}, Feature::kPieces},
+     "search", "8.0.0", "Adds a text to a dictionary of suggestions"},
     {"ft.sugget", -3, kFamilyRead, {1, 1, 1}, suggestions::Get, nullptr,
      "search", "8.0.0", "Returns the best suggestions for a prefix"},
     {"ft.sugdel", 3, kFamilyWrite, {1, 1, 1}, suggestions::Delete, nullptr,
-     "search", "8.0.0", "Deletes a text from a dictionary of suggestions", {}, Feature::kPieces},
+     "search", "8.0.0", "Deletes a text from a dictionary of suggestions"},
     {"ft.suglen", 2, kFamilyRead | kFast, {1, 1, 1}, suggestions::Length, nullptr,
      "search", "8.0.0", "Counts the texts in a dictionary of suggestions"},
 
@@ -118,11 +118,9 @@ inline constexpr Command kCommands[] = {
 
 inline constexpr const storage::FamilyType* kTypes[] = {&suggestions::Dictionary::kType};
 
-// Only suggestions need a feature. They share one with the other formats that 0.2.0 lacks.
 inline constexpr Family kFamily = {.category = "search",
                                    .module = "search",
                                    .module_version = 21000,
-                                   .feature = Feature::kPieces,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs,

@@ -181,8 +181,7 @@ void Hybrid(SessionCall& call) {
   const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
   if (!schema) return call.reply.Error(schema.error());
   aggregation::Pipeline pipeline(**schema);
-  queries::Result<HybridOptions> options =
-      ParseHybrid(**schema, args, pipeline, /*scores_tags=*/call.node.topology()->HasOlderNodes());
+  queries::Result<HybridOptions> options = ParseHybrid(**schema, args, pipeline);
   if (!options) return call.reply.Error(options.error());
 
   const auto& [text, vector] = options->searches;

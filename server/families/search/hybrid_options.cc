@@ -19,12 +19,8 @@ std::string AsToken(std::string_view word) {
 
 class HybridReader {
  public:
-  HybridReader(const queries::Schema& schema, queries::Words args, aggregation::Pipeline& pipeline,
-               bool scores_tags)
-      : schema_(schema),
-        scores_tags_(scores_tags),
-        pipeline_(pipeline),
-        in_(args, "FT.HYBRID", error_) {}
+  HybridReader(const queries::Schema& schema, queries::Words args, aggregation::Pipeline& pipeline)
+      : schema_(schema), pipeline_(pipeline), in_(args, "FT.HYBRID", error_) {}
 
   queries::Result<HybridOptions> Read() {
     ReadText();
@@ -155,7 +151,7 @@ class HybridReader {
     args.insert(args.end(), {"NOCONTENT", "DIALECT", "2", "LIMIT", "0", window, "TIMEOUT", timeout_,
                              "PARAMS", count});
     args.insert(args.end(), parameters_.begin(), parameters_.end());
-    return Checked(ParseSearch(schema_, args, {.scores_tags = scores_tags_}));
+    return Checked(ParseSearch(schema_, args, {.scores_tags = false}));
   }
 
   // The bytes of a vector may begin with `$` too, so only the name of a parameter refers to one.
@@ -207,7 +203,6 @@ class HybridReader {
   }
 
   const queries::Schema& schema_;
-  const bool scores_tags_;
   aggregation::Pipeline& pipeline_;
   std::string error_;
   WordReader in_;
@@ -229,8 +224,8 @@ class HybridReader {
 }  // namespace
 
 queries::Result<HybridOptions> ParseHybrid(const queries::Schema& schema, queries::Words args,
-                                           aggregation::Pipeline& pipeline, bool scores_tags) {
-  return HybridReader(schema, args, pipeline, scores_tags).Read();
+                                           aggregation::Pipeline& pipeline) {
+  return HybridReader(schema, args, pipeline).Read();
 }
 
 }  // namespace server::search

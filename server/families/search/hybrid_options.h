@@ -24,10 +24,8 @@ struct HybridOptions {
   vectors::Metric metric = vectors::Metric::kCosine;
 };
 
-// `args` begin after the index. The clauses go to the pipeline. Tags only filter, but version 0.3.0
-// needs `scores_tags`.
+// `args` begin after the index. The clauses go to the pipeline. Tags only filter.
 queries::Result<HybridOptions> ParseHybrid(const queries::Schema& schema, queries::Words args,
-                                           aggregation::Pipeline& pipeline,
-                                           bool scores_tags = false);
+                                           aggregation::Pipeline& pipeline);
 
 }  // namespace server::search

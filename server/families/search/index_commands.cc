@@ -89,11 +89,6 @@ bool MayDefine(SessionCall& call) {
   return fits && call.session.database == 0;
 }
 
-// Whether version 0.3.0 would refuse the definition, and with it each query of the index.
-bool NeedsNewerNodes(std::string_view definition) {
-  return SchemaOf(definition).value()->has_newer_options;
-}
-
 // Such an index has older keys here, which its user does not expect to be deleted with it.
 bool SkipsInitialScan(std::string_view definition) {
   const queries::Result<SchemaPtr> schema = SchemaOf(definition);
@@ -258,8 +253,6 @@ void Create(SessionCall& call) {
   if (!bytes) return call.reply.Error(bytes.error());
   if (!SchemaOf(*bytes).value()->synonyms.empty())
     return call.reply.Error("ERR Unknown argument `SYNONYMS`: use FT.SYNUPDATE");
-  if (call.node.topology()->HasOlderNodes() && NeedsNewerNodes(*bytes))
-    return call.reply.Error(kNotUpgradedError);
   if (SkipsInitialScan(*bytes))
     return call.reply.Error("ERR SKIPINITIALSCAN is not supported: existing keys are indexed too");
   if (IsTemporary(*bytes) && !RefusalOfTemporary(call).empty())
@@ -280,7 +273,6 @@ void Alter(SessionCall& call) {
       !base::EqualsIgnoreCase(call.args[3], "add"))
     return call.reply.Error("ERR FT.ALTER supports only SCHEMA ADD");
   const auto edit = [name = std::string(call.args[1]), rights = IndexRights(call),
-                     has_older_nodes = call.node.topology()->HasOlderNodes(),
                      added = std::vector<std::string>(call.args.begin() + 4, call.args.end())](
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::optional<IndexDefinition> index = FindIndex(present, name);
@@ -296,8 +288,6 @@ void Alter(SessionCall& call) {
     words->insert(words->end(), added.begin(), added.end());
     queries::Result<std::string> bytes = EncodeSchema(*words);
     if (!bytes) return tl::unexpected(bytes.error());
-    if (has_older_nodes && NeedsNewerNodes(*bytes))
-      return tl::unexpected(std::string(kNotUpgradedError));
     return Put(IndexEntry(index->name), std::move(*bytes));
   };
   ChangeCatalog(call.node, edit, DeferBroadcast(call));

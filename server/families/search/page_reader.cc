@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/errors.h"
 #include "server/commands/session/session_call.h"
 #include "server/families/search/query_commands.h"
 
@@ -100,7 +101,7 @@ void PageReader::OnEntries(std::optional<CursorReply> reply) {
                            kDecodedGrowth * entry.size()))
       return Refuse(queries::NoMemory().value());
     std::optional<aggregation::Row> row = base::DecodeFields<aggregation::Row>(entry);
-    if (!row) return Refuse(kNotUpgradedError);
+    if (!row) return Refuse(commands::kNotUpgradedError);
     rows.push_back(std::move(*row));
   }
   Append(rows);

@@ -60,7 +60,6 @@ void GetOption(SessionCall& call) {
 void SetOption(SessionCall& call) {
   if (!base::EqualsIgnoreCase(call.args[2], "default_dialect"))
     return call.reply.Error("ERR Invalid option: FT.CONFIG has only DEFAULT_DIALECT");
-  if (call.node.topology()->HasOlderNodes()) return call.reply.Error(kNotUpgradedError);
   call.node.config.ConfigSet({{"search-default-dialect", std::string(call.args[3])}},
                              /*whole_cluster=*/call.node.state.clustered(), call.session.Defer());
 }

@@ -24,7 +24,8 @@ interface Partition {
 interface Status {
   verdict: string; summary: Bytes; 'time-ms': number; findings: Finding[];
   cluster: {
-    mode: string; self: number; 'replication-factor': number; partitions: number; keys: number; 'data-bytes': number;
+    mode: string; 'protocol-version': number;
+    self: number; 'replication-factor': number; partitions: number; keys: number; 'data-bytes': number;
     rebalancing: { active: number; 'replicas-to-move': number; 'slot-moves': number; waiting: Bytes | null };
     'last-backup': { 'time-ms': number; bytes: number } | null;
   };

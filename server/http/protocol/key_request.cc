@@ -236,10 +236,8 @@ std::vector<std::string> ReadCommand(const KeyRequest& request) {
             std::to_string(cache.early_ms),
             cache.accepts_stale ? "1" : "0"};
   }
-  std::vector<std::string> command = {"http.get",           request.key,   request.note,
-                                      ValueWanted(request), request.match, request.none_match};
-  if (request.lists_tags) command.emplace_back("tags");
-  return command;
+  return {"http.get",    request.key,        request.note, ValueWanted(request),
+          request.match, request.none_match, "tags"};
 }
 
 std::vector<std::string> PutCommand(const KeyRequest& request, std::string value) {

@@ -54,9 +54,8 @@ struct KeyRequest {
   int64_t ttl_ms = 0;                 // PUT only. 0: no expiry.
   std::string match = {};             // Entity tags in the command's format.
   std::string none_match = {};
-  bool whole = false;       // GET only. Fetches the value whatever its size.
-  bool lists_tags = false;  // GET only.
-  bool waits = false;       // GET only. The first command never waits, and a later one may.
+  bool whole = false;  // GET only. Fetches the value whatever its size.
+  bool waits = false;  // GET only. The first command never waits, and a later one may.
   CacheOptions cache = {};
 };
 

@@ -152,6 +152,8 @@ ReadyVerdict Readiness::Judge(const ReadyFacts& facts, uint64_t now_ms) {
   const std::vector<uint32_t> behind = Behind(facts, now_ms);
   if (facts.clustered) {
     add_waivable(MemberCheck(facts));
+    if (facts.awaits_features)
+      checks.push_back({.name = "protocol", .reason = "the cluster lacks features; see the log"});
     // A replica that has a leader catches up without the absent nodes.
     const ReadyCheck caught_up = CaughtUpCheck(facts, behind, started_);
     if (behind.empty()) add_waivable(caught_up);

@@ -36,6 +36,7 @@ struct ReadyFacts {
   std::vector<int> silent_shards;  // These did not answer in time, so their state is unknown.
   bool clustered = false;          // False for a single server, which ignores the cluster facts.
   bool member = false;
+  bool awaits_features = false;     // Its cluster lacks some of release 0.4.0.
   std::set<std::string> expected;   // The members' names. Empty before the cluster forms.
   size_t expected_count = 0;        // Includes this node.
   std::set<std::string> connected;  // The connected nodes' names, including this node.

@@ -4,8 +4,7 @@
 //
 //   borrow | transaction id | (position in the effect u32 | offset in the record u32 | size u32)*
 //
-// Keys are never borrowed, so a reader that needs only those may skip the marker. It needs
-// Feature::kCommits.
+// Keys are never borrowed, so a reader that needs only those may skip the marker.
 #pragma once
 
 #include <cstdint>

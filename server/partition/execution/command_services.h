@@ -27,8 +27,6 @@ class CommandServices {
     return 0;
   }
   virtual scripting::Engine* scripts() { return nullptr; }
-  virtual FeatureSet features() const { return FeatureSet::All(); }  // The cluster's.
-  virtual void WantFeature(Feature /*feature*/) {}                   // See Call::Require.
   // These two surround each run of a call that has Caller::counted_by. Its lookups are missing from
   // the partition's counts.
   virtual void BeginRemoteCall(const PartitionCall& /*call*/) {}

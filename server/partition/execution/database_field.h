@@ -1,6 +1,5 @@
-// A database's number in the log and in calls between nodes: one byte for a low database, as in
-// version 0.1.0, and else 254 u8 | number u16, which needs Feature::kDatabases. No number begins
-// with 255, so a format may use that byte as a tag.
+// A database's number in the log and in calls between nodes: one byte for a low database, and else
+// 254 u8 | number u16. No number begins with 255, so a format may use that byte as a tag.
 #pragma once
 
 #include <cstdint>

@@ -95,8 +95,6 @@ class Execution final : private CommandRunner, private EffectLog {
     if (memory_.lacks()) memory_.NoteLack(bytes);
   }
   void KeepWatches() override { added_flags_ = kKeepsWatches; }
-  FeatureSet features() const override { return services_.features(); }
-  void WantFeature(Feature feature) override { services_.WantFeature(feature); }
   // CommandRunner
   void RunNested(const Command& command, std::span<const std::string_view> args, int database,
                  resp::Writer& reply) override;

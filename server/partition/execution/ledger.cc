@@ -16,8 +16,7 @@ T DecodeStored(std::string_view bytes) {
   return std::move(*value);
 }
 
-// decider_epoch and awaited follow the fields, as far as they are set. The first needs
-// Feature::kSlots.
+// decider_epoch and awaited follow the fields, as far as they are set.
 std::string EncodeRecord(const LedgerRecord& record) {
   std::string bytes = base::EncodeFields(record);
   if (record.decider_epoch != 0 || !record.awaited.empty())

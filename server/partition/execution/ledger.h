@@ -18,8 +18,7 @@ namespace server {
 inline constexpr std::string_view kLedgerMarker = "ledger";
 
 struct LedgerRecord {
-  // kRefused keeps a transaction from preparing here. It needs Feature::kCommits, as `awaited`
-  // does.
+  // kRefused keeps a transaction from preparing here.
   enum class Kind : uint8_t { kPrepared, kCommitted, kRefused };
 
   Kind kind = Kind::kPrepared;

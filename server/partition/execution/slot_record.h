@@ -1,5 +1,5 @@
 // What a partition's log says about its slots (docs/internals/slots.md). `Fields` defines the
-// formats; see base/field_codec.h. They need Feature::kSlots.
+// formats; see base/field_codec.h.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ inline constexpr std::string_view kSlotsMarker = "slots";
 // Keys in the ledger's database: the SlotRecord, and the beginning of a value that is arriving.
 inline constexpr std::string_view kSlotRecordKey = "slots";
 inline constexpr std::string_view kSlotPiecesKey = "slots.pieces";
-// With Feature::kPieces, a large value arrives in the StagedValue of this name instead.
+// A large value arrives in the StagedValue of this name instead.
 inline constexpr std::string_view kSlotStagedName = "slots";
 
 // The foreign keys of one database.
@@ -60,12 +60,11 @@ struct KeyChange {
     kPiece,   // `data` is the next piece of a large value.
     kPut,     // `data` is the value, or its last piece. See storage::DecodeRow.
     kEffect,  // `data` is a command on this key alone, which the source has logged at `now_ms`.
-    // The rest needs Feature::kPieces. Changes to other keys may come in between.
+    // The next three carry a frozen value. Changes to other keys may come in between.
     kBegin,    // Deletes the key, and begins the staged value. `data` is its `size` in decimal.
     kAdd,      // `data` is its next piece.
     kPublish,  // `data` is its last piece.
-    // Only in a chunk: the source has flushed the database. A target of 0.3.0 starts the move
-    // again.
+    // Only in a chunk: the source has flushed the database.
     kFlushed,
   };
   Kind kind = Kind::kDelete;

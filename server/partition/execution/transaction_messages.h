@@ -141,7 +141,7 @@ struct ValuePiece {
   static auto Fields(auto& self) { return std::tie(self.of, self.cursor, self.bytes); }
 };
 
-// A piece that the participant logs into a staged value. It needs Feature::kPieces.
+// A piece that the participant logs into a staged value.
 struct StagedPiece {
   uint64_t number = 0;  // It rises within an attempt, from 1.
   std::string name;
@@ -259,7 +259,7 @@ struct StepRequest {
     kForget,  // Drops outcomes, and ends the watches in `lock`.
     // Both at once if the keys are free, and otherwise neither.
     kLockAndPrepare,
-    // The rest commits in one round, and needs Feature::kCommits.
+    // The rest commits in one round.
     kCommitIf,  // Prepares the deciding partition, and commits if all of `awaited` prepare too.
     kWithdraw,  // Aborts a conditional decision unless it has committed. It replies like kResolve.
     kVerify,    // Asks an awaited partition whether it has prepared, and rules out that it will.

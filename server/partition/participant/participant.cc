@@ -77,8 +77,7 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
 // A move of slots and a stream for Redis replicas read whole effects from the entries.
 bool IsWorthBorrowing(Partition& partition, const Work& work) {
   CommandServices& services = partition.services();
-  return work.bytes() >= ArgumentBorrower::kBytesMin &&
-         services.features().Has(Feature::kCommits) && partition.entry().listener() == nullptr &&
+  return work.bytes() >= ArgumentBorrower::kBytesMin && partition.entry().listener() == nullptr &&
          services.FindRedisReplicas() == RedisReplicas::kNone;
 }
 

@@ -38,8 +38,6 @@ class TrialRunner final : private EffectLog,
   // EffectLog, ReadGate, KeyEvents and ChangeObserver
   void LogAsIs(int database) override { Log(database, args_); }
   void Log(int database, std::span<const std::string_view> command) override;
-  FeatureSet features() const override { return partition_.services().features(); }
-  void WantFeature(Feature feature) override { partition_.services().WantFeature(feature); }
   void OnRead(int database, const storage::HashedKey& key) override;
   void OnReadAll() override { left_key_ = true; }
   void OnKeyEvent(KeyEvent kind, std::string_view event, int database,

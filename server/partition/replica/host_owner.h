@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "discovery/partition_map.h"
-#include "server/call/features.h"
+#include "server/call/protocol_version.h"
 #include "server/partition/execution/command_services.h"
 #include "server/partition/execution/deferred.h"
 #include "server/partition/execution/transaction_messages.h"
@@ -76,7 +76,7 @@ class HostOwner : public CommandServices {
   virtual bool TakeMoveBytes(size_t /*bytes*/) { return true; }
   // Whether disk space is too low to retain entries that only followers need.
   virtual bool DiskIsShort() const { return false; }
-  virtual bool NodeLacks(raft::NodeId /*node*/, Feature /*feature*/) const { return false; }
+  virtual uint32_t ProtocolVersionOf(raft::NodeId /*node*/) const { return kProtocolVersion; }
   // Sends a report to this partition's verifier on another node. It may be lost.
   virtual void SendDigest(PartitionHost& /*host*/, raft::NodeId /*to*/,
                           const std::string& /*report*/) {}

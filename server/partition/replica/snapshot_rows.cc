@@ -4,7 +4,6 @@
 
 #include "base/little_endian.h"
 #include "storage/keyspace/database_numbers.h"
-#include "storage/keyspace/tiering/value_reference.h"
 
 namespace server {
 namespace {
@@ -71,7 +70,6 @@ storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
         const size_t size = (*row)->is_whole() ? value_.size() : (*row)->size;
         AppendHeader(**row, size, out);
         key_ = (*row)->key;
-        has_lost_value_ = has_lost_value_ || storage::IsReference(value_);
         largest_value_ = std::max(largest_value_, size);
       }
     }

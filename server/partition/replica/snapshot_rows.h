@@ -23,7 +23,6 @@ class SnapshotRowCutter {
   storage::Status Fill(std::string& out, size_t bytes_max);
   bool done() const { return done_; }
   size_t largest_value() const { return largest_value_; }  // So far.
-  bool has_lost_value() const { return has_lost_value_; }  // So far.
 
  private:
   storage::CheckpointReader& reader_;
@@ -32,7 +31,6 @@ class SnapshotRowCutter {
   std::string_view value_;
   size_t largest_value_ = 0;
   bool done_ = false;
-  bool has_lost_value_ = false;
 };
 
 // Reassembles rows from chunks. It passes on a value above storage::kCheckpointPieceBytes in

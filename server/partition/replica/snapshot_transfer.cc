@@ -66,8 +66,6 @@ void SnapshotSender::ReadOn() {
 }
 
 void SnapshotSender::OnRead() {
-  lacks_value_ = reading_->status && reading_->rows->has_lost_value() && !options_.may_lack_values;
-  if (lacks_value_) return End(false);
   if (reading_->status) return SendRead();
   read_error_ = reading_->status.error();
   End(false);

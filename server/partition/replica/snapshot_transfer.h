@@ -28,7 +28,6 @@ class SnapshotSender {
     uint64_t transfer = 0;             // Greater than that of every earlier one in this term.
     uint64_t idle_timeout_ms = 10000;  // The transfer fails after this time without a reply.
     size_t chunk_bytes = 256 << 10;    // Approximate.
-    bool may_lack_values = false;      // Otherwise a lost value fails the transfer.
   };
   using Send = std::function<void(raft::NodeId to, raft::SnapshotChunk chunk)>;
   using Pace = std::function<bool(size_t bytes)>;  // Whether the bytes may be sent now.
@@ -43,7 +42,6 @@ class SnapshotSender {
   raft::Term term() const { return options_.term; }
   bool ended() const { return ended_called_; }
   const std::optional<storage::Error>& read_error() const { return read_error_; }
-  bool lacks_value() const { return lacks_value_; }  // That has ended the transfer.
   void OnReply(const raft::SnapshotReply& reply);
   void Tick(uint64_t monotonic_ms);
   void OnLinkBroken();  // Fails the transfer, because chunks in flight are lost.
@@ -63,7 +61,6 @@ class SnapshotSender {
   Ended ended_;
   std::shared_ptr<Reading> reading_;
   std::optional<storage::Error> read_error_;
-  bool lacks_value_ = false;
   bool read_under_way_ = false;
   bool paced_ = false;  // A chunk waits for the rate limit.
   uint64_t next_sequence_ = 0;

@@ -96,7 +96,8 @@ bool Snapshots::CommitsOnlyWith(raft::NodeId follower, raft::Index index) const 
 bool Snapshots::PrepareUncommitted(raft::NodeId follower) {
   const std::optional<raft::Position> last = saver_->uncommitted();
   if (logged_ || !last || !CommitsOnlyWith(follower, last->index)) return false;
-  if (status_.owner().NodeLacks(NodeOf(follower), Feature::kEarlySnapshots)) return false;
+  // A follower of 0.4.0 could vote in a later term while it loads the snapshot.
+  if (status_.owner().ProtocolVersionOf(NodeOf(follower)) <= kProtocolOf040) return false;
   if (last->term == state_.term()) return saver_->IngestEarly();
   // Copies commit only an entry of the present term. Raft paper §5.4.2.
   if (state_.executed() >= state_.core().first_own()) {
@@ -114,7 +115,7 @@ bool Snapshots::IsMove(raft::NodeId follower) const {
                       [&](raft::NodeId voter) { return NodeOf(voter) == NodeOf(follower); });
 }
 
-void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
+void Snapshots::SendTo(raft::NodeId follower) {
   constexpr uint64_t kLoadWaitMs = 500;
   // Only one transfer runs at a time. The core asks again for other followers.
   DropFinishedSender();
@@ -140,9 +141,6 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
   }
   status_.Report("sends a snapshot to=" + std::to_string(follower));
   retention_.HoldLogFor(follower, (is_early ? *saver_->uncommitted() : saver_->newest()).index);
-  // A follower that has the log must not exchange its intact values for lost ones.
-  const bool may_lack_values =
-      !is_repair && !status_.owner().NodeLacks(NodeOf(follower), Feature::kUnreadable);
   SnapshotSender::Pace pace;
   if (IsMove(follower)) {
     permit_.Return();  // It was taken for another follower, which must wait for this transfer.
@@ -153,8 +151,7 @@ void Snapshots::SendTo(raft::NodeId follower, bool is_repair) {
                               .follower = follower,
                               .term = state_.term(),
                               .transfer = ++last_transfer_,
-                              .chunk_bytes = chunk_bytes_,
-                              .may_lack_values = may_lack_values},
+                              .chunk_bytes = chunk_bytes_},
       *store_, executor_,
       [this](raft::NodeId to, raft::SnapshotChunk chunk) {
         transport_.Send(to, std::move(chunk));
@@ -167,19 +164,17 @@ void Snapshots::OnSent(raft::NodeId follower, bool ok) {
   permit_.Return();
   delivered_to_ = ok ? follower : raft::kNobody;
   delivered_ms_ = state_.monotonic_ms();
-  if (sender_->lacks_value() || (sender_->read_error() && state_.keyspace().has_cold_values())) {
+  if (sender_->read_error() && state_.keyspace().has_cold_values()) {
     constexpr uint64_t kRepairMs = 2000;  // The next checkpoint may have the value again.
     send_due_ms_ = state_.monotonic_ms() + kRepairMs;
   }
-  if (sender_->lacks_value())
-    status_.Report("has an unreadable key, which that follower cannot take; see UNREADABLE KEYS");
   if (const auto& error = sender_->read_error()) {
     // Each retry would fail in the same way. The keyspace is intact.
     status_.owner().Report(status_.host(), /*error=*/true,
                            "cannot read its checkpoint, and writes a new one: " + error->what);
     saver_->MarkDamaged();
   } else {
-    status_.owner().OnBulkEnded(follower, ok || sender_->lacks_value());
+    status_.owner().OnBulkEnded(follower, ok);
   }
   state_.replica().SnapshotSent(follower, ok);
   status_.RequestFlush();
@@ -194,10 +189,11 @@ void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
 void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
   constexpr uint64_t kRetryMs = 10'000;
   status_.shortage().OnFollowerShort(follower);
-  const bool is_repair = free_bytes == UINT64_MAX;  // See SetRepair.
+  // A follower of 0.4.0 sends this to have its unreadable values replaced. A snapshot could replace
+  // intact values with lost ones, and the follower asks for each value anyway.
+  if (free_bytes == UINT64_MAX) return;
   if (saver_ == nullptr || sender_ || !state_.serving() || !MayNeedSnapshot(follower)) return;
   const bool has_just_sent = delivered_ms_ != 0 && state_.monotonic_ms() < delivered_ms_ + kRetryMs;
-  if (is_repair && state_.keyspace().tally().unreadable_keys != 0) return;
   const storage::Keyspace& keyspace = state_.keyspace();
   const size_t for_disk = saver_->placing().places ? keyspace.tally().movable_bytes : 0;
   if (has_just_sent || keyspace.memory_bytes() - for_disk >= free_bytes) return;
@@ -206,31 +202,13 @@ void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
     if (!saver_->running()) WantCheckpoint();
     return;
   }
-  SendTo(follower, is_repair);
+  SendTo(follower);
   if (sender_) fitting_index_ = 0;
 }
 
 // Without a keyspace, any snapshot that is newer than the checkpoint may fit.
 raft::Index Snapshots::UselessUpTo() const {
-  if (wants_repair_ && !status_.shortage().active())
-    return std::max<raft::Index>(saver_->newest().index, 1) - 1;
   return status_.shortage().active() ? saver_->newest().index : partition_.commit();
-}
-
-// The leader treats it like a follower that lacks memory, and does not hand over to it.
-void Snapshots::SetRepair(bool wants_snapshot) {
-  constexpr uint64_t kAskEveryMs = 500;
-  wants_repair_ = wants_snapshot && saver_ != nullptr;
-  if (!wants_snapshot || state_.IsLeader() || state_.leader() == raft::kNobody) {
-    ask_again_ms_ = 0;
-    return;
-  }
-  if (state_.monotonic_ms() < ask_again_ms_) return;
-  ask_again_ms_ = state_.monotonic_ms() + kAskEveryMs;
-  transport_.Send(state_.leader(), raft::SnapshotRequest{
-                                       .term = state_.term(),
-                                       .free_bytes = wants_repair_ && !loading() ? UINT64_MAX : 0});
-  status_.RequestFlush();
 }
 
 void Snapshots::OnLinkBroken(raft::NodeId node) {
@@ -310,7 +288,7 @@ void Snapshots::OnOfferAnswered(raft::NodeId node, const raft::Position& positio
 // Quorum loss recovery may reuse terms, but no ids. So a position means the same only to a leader
 // that the checkpoint knows.
 void Snapshots::DropKeptIfUseless() {
-  constexpr uint64_t kAnswerWithinMs = 3000;  // A leader of 0.3.0 gives none.
+  constexpr uint64_t kAnswerWithinMs = 3000;  // The offer or its answer may be lost.
   if (!kept_ || state_.leader() == raft::kNobody) return;
   if (kept_until_ms_ == 0) kept_until_ms_ = state_.slow_ms() + kAnswerWithinMs;
   if (!kept_->configuration.IsMember(state_.leader()) || state_.core().last().index != 0 ||
@@ -333,7 +311,7 @@ void Snapshots::DropKept() {
 bool Snapshots::UnloadIfLimited() {
   if (status_.shortage().active()) return true;
   const bool is_limited = limits_ != nullptr && limits_->has_process_limit;
-  if ((!is_limited && !wants_repair_) || state_.IsLeader()) return false;
+  if (!is_limited || state_.IsLeader()) return false;
   saver_->Abort();
   state_.replica().Unload();
   auto empty = std::make_unique<storage::Keyspace>(state_.keyspace().hash_seed());
@@ -384,8 +362,7 @@ void Snapshots::DropLateReceiver() {
                          state_.monotonic_ms() > chunk_ms_ + kOrphanTimeoutMs;
   // The leader abandons its transfer once the log continues, which may be far behind the snapshot.
   const bool is_needless = state_.core().last().index > last_before_transfer_ &&
-                           receiver_->awaits_chunk() && !wants_repair_ &&
-                           !status_.shortage().active();
+                           receiver_->awaits_chunk() && !status_.shortage().active();
   if (is_orphan || is_needless || receiver_->failed() || receiver_->last().index <= UselessUpTo())
     receiver_.reset();
 }

@@ -30,7 +30,7 @@ class Snapshots {
   bool transferring() const { return sender_ || receiver_; }
 
   // The leader's side.
-  void SendTo(raft::NodeId follower, bool is_repair = false);
+  void SendTo(raft::NodeId follower);
   void OnReply(raft::NodeId from, const raft::SnapshotReply& reply);
   void OnFollowerShort(raft::NodeId follower, uint64_t free_bytes);  // See raft::SnapshotRequest.
   void OnLinkBroken(raft::NodeId node);
@@ -44,8 +44,6 @@ class Snapshots {
 
   // The follower's side.
   void OnChunk(raft::NodeId from, const raft::SnapshotChunk& chunk);
-  // Asks for a snapshot that replaces the keyspace, however old it is. Call it in every tick.
-  void SetRepair(bool wants_snapshot);
   // The checkpoint of this node's previous replica; see HostOptions::kept. It counts as a received
   // snapshot if the leader finds its position in the committed log.
   const std::optional<raft::SnapshotInfo>& kept() const { return kept_; }
@@ -60,8 +58,8 @@ class Snapshots {
   // the replica must stay in its term, or it could elect a leader without that entry.
   bool committing() const { return arrived_index_ > state_.core().known_commit(); }
   void Install(std::unique_ptr<storage::Keyspace> keyspace, const raft::SnapshotInfo& info);
-  // Under maxmemory-process or for a repair, frees a follower's keyspace and returns true. The
-  // caller must then load a checkpoint: two copies of a partition may not fit.
+  // Under maxmemory-process, frees a follower's keyspace and returns true. The caller must then
+  // load a checkpoint: two copies of a partition may not fit.
   bool UnloadIfLimited();
 
  private:
@@ -109,8 +107,6 @@ class Snapshots {
   std::function<void()> refuse_ignored_;  // Ends a transfer that has begun meanwhile.
   std::optional<raft::SnapshotInfo> kept_;
   uint64_t kept_until_ms_ = 0;
-  bool wants_repair_ = false;
-  uint64_t ask_again_ms_ = 0;
   base::Lifetime lifetime_;
 };
 

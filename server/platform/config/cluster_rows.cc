@@ -7,7 +7,6 @@ namespace server::setting_rows {
 namespace {
 
 // In the order of the enumerators in settings.h.
-constexpr std::string_view kClusterFeatures[] = {"on-demand", "all", "auto"};
 constexpr std::string_view kClusterViews[] = {"redis-cluster", "forwarding", "one-redis"};
 constexpr std::string_view kDiscoveryKinds[] = {"static", "env", "dns"};
 constexpr std::string_view kEndpointTypes[] = {"ip", "hostname", "unknown-endpoint"};
@@ -31,11 +30,6 @@ std::vector<Setting> ClusterRows() {
       {"cluster-secret", When::kAnyTime, "", SecretsValue(),
        "The secret of the links between nodes, or two with a comma between them. Once all members "
        "have one, no password admits a node."},
-      {"cluster-features", When::kShared, "auto",
-       Enum<&Settings::cluster_features>(kClusterFeatures),
-       "`all` adopts every feature that all members support, such as the commit in one round. The "
-       "cluster can then never go back to an older version. `auto` is `all` for a new cluster, and "
-       "`on-demand` after an upgrade."},
       {"cluster-join", When::kAtStart, "", JoinValue(),
        "Members that a new node asks for admission: `host:port,...`, with their ports for "
        "clients."},

@@ -25,7 +25,6 @@ enum class DiscoveryKind { kStatic, kEnv, kDns };
 enum class EndpointType { kIp, kHostname, kUnknown };
 enum class LogLevel { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class TlsAuthClients { kNo, kYes, kOptional };
-enum class ClusterFeatures { kOnDemand, kAll, kAuto };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
 enum class TieringMode { kNo, kFollowers, kYes };
@@ -303,7 +302,6 @@ struct Settings {
   int64_t election_timeout_ms = 0;
   int64_t heartbeat_interval_ms = 0;
   int64_t spare_replica_interval_ms = 0;
-  ClusterFeatures cluster_features = {};
   int64_t cluster_busy_timeout = 0;  // Milliseconds.
   int64_t phi_threshold = 0;
   int64_t phi_window = 0;  // Intervals.

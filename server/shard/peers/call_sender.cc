@@ -64,7 +64,7 @@ bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
 bool CallSender::WantsReceipts(const PartitionCall& call) const {
   if (call.strictest() == &commands::kSlotChunk) return false;
   if (loop_.settings().one_redis()) return !commands::IsTransactionStep(*call.strictest());
-  return loop_.state().transactions() && IsWorthReceipt(call);
+  return IsWorthReceipt(call);
 }
 
 bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
@@ -129,7 +129,7 @@ void CallSender::OnReply(uint32_t partition, const CallHeader& header, std::stri
 }
 
 void CallSender::Tick() {
-  if (loop_.settings().one_redis() || loop_.state().transactions()) {
+  if (loop_.state().clustered()) {
     for (const auto& host : hosts_.all())
       forwarder_.OnReceipts(host->id(), host->partition().applier().TakeReceipts());
   }

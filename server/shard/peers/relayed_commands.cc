@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "server/call/errors.h"
 #include "server/call/replies.h"
 #include "server/commands/session/session_call.h"
 
@@ -53,7 +54,7 @@ void RunRelayedCommand(Services& services, const RelayMessage& question,
   const std::vector<std::string_view> args(texts.begin(), texts.end());
   const Command* command = args.empty() ? nullptr : CommandOf(args);
   if (command == nullptr || !command->Has(kRelayed) || !ArityFits(*command, args.size()))
-    return answer(commands::ErrorReply(kNotUpgradedError));
+    return answer(commands::ErrorReply(commands::kNotUpgradedError));
   RelayedSession(base::Reader(question.name).Take<uint64_t>(), answer)
       .Run(*command, args, services);
 }

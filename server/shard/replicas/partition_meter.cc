@@ -15,7 +15,7 @@ constexpr uint64_t kTrafficPeriodMs = 10'000;
 }  // namespace
 
 void PartitionMeter::Measure(Coordinator& coordinator) {
-  if (!loop_.state().clustered() || !loop_.state().features.Has(Feature::kSlots)) return;
+  if (!loop_.state().clustered()) return;
   measured_.threads = static_cast<uint32_t>(loop_.group().size());
   measured_.room = Room();
   if (loop_.index() == 0 && loop_.settings().one_redis()) MeasureClients();

@@ -158,8 +158,6 @@ void ReplicaDispatch::OnNotifications(PartitionHost& host,
 
 scripting::Engine* ReplicaDispatch::scripts() { return &shard_.scripts().engine(); }
 
-FeatureSet ReplicaDispatch::features() const { return loop_.state().features; }
-
 void ReplicaDispatch::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
   shard_.counts().OnRan(request, ticks, is_nested);
 }
@@ -268,9 +266,9 @@ RedisReplicas ReplicaDispatch::FindRedisReplicas() {
   return found;
 }
 
-bool ReplicaDispatch::NodeLacks(raft::NodeId node, Feature feature) const {
+uint32_t ReplicaDispatch::ProtocolVersionOf(raft::NodeId node) const {
   const ClusterNode* found = loop_.state().topology->Find(node);
-  return found == nullptr || found->lacks.Has(feature);
+  return found != nullptr ? found->protocol_version : 0;
 }
 
 // A fifth of the disk, up to 16 GB, is reserved for checkpoints, which need space before they free

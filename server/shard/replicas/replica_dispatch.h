@@ -40,8 +40,6 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnSlotsMoved(PartitionHost& host, discovery::SlotEpoch epoch) override;
   void OnNotifications(PartitionHost& host, const std::vector<KeyNotification>& all) override;
   scripting::Engine* scripts() override;
-  FeatureSet features() const override;
-  void WantFeature(Feature feature) override { node_.OnFeatureWanted(feature); }
   void OnRan(const Request& request, uint64_t ticks, bool is_nested) override;
   void BeginRemoteCall(const PartitionCall& call) override;
   void EndRemoteCall(const PartitionCall& call, const KeyCounts& lookups, std::string_view reply,
@@ -70,7 +68,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   RedisReplicas FindRedisReplicas() override;
   uint64_t RoomOnReplicas(uint32_t partition, uint64_t bytes) override;
   bool DiskIsShort() const override;
-  bool NodeLacks(raft::NodeId node, Feature feature) const override;
+  uint32_t ProtocolVersionOf(raft::NodeId node) const override;
   void SendDigest(PartitionHost& host, raft::NodeId to, const std::string& report) override;
 
  private:

@@ -48,8 +48,7 @@ void SlotCensus::Complete(std::vector<PartitionMeasure>& measures) {
       topology.nodes, [](const ClusterNode& node) { return node.memory_level != 0; });
   due_.clear();
   const bool wants_slots = is_limited && topology.wants_census;
-  const bool wants_patterns =
-      !topology.weighed_patterns.empty() && loop_.state().features.Has(Feature::kTogether);
+  const bool wants_patterns = !topology.weighed_patterns.empty();
   if (!wants_slots && !wants_patterns) {
     results_.clear();
     walk_.reset();

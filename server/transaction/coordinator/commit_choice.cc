@@ -22,9 +22,7 @@ std::optional<uint32_t> ChooseDecider(const ByPartition<Work>& work,
 bool MayCommitInOneRound(const ByPartition<Work>& work, uint32_t decider,
                          const CoordinatorEnvironment& env) {
   constexpr size_t kDeciderBytesMax = 1 << 20;  // A round costs less than a larger ledger record.
-  if (!env.services.features().Has(Feature::kCommits) ||
-      work.at(decider).bytes() > kDeciderBytesMax)
-    return false;
+  if (work.at(decider).bytes() > kDeciderBytesMax) return false;
   size_t writers = 0;
   for (const auto& [partition, its] : work) {
     if (!its.writes()) continue;

@@ -47,7 +47,6 @@ class Coordinator {
 
   void set_joined(JoinedKeys* joined) { context_.env.joined = joined; }
   CommandBatcher& batcher() { return batcher_; }
-  void WantFeature(Feature feature) { context_.env.services.WantFeature(feature); }
   WorkspaceOptions& workspace_options() { return context_.env.workspace; }
   const TransactionCounts& counts() const { return context_.counts; }
   const std::map<uint64_t, std::shared_ptr<SpanningWait>>& waits() const { return waits_; }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "server/call/errors.h"
-#include "server/call/features.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 
@@ -60,7 +59,7 @@ Plan::Next GroupPlan::OnLocked(ByPartition<StepReply> granted) {
   Next next = workspace_->OnLocked(std::move(granted));
   if (next.error == commands::kScriptKilled) {
     result_.killed_call = sequence_.failed_call;
-  } else if (!next.error.empty() && next.error != kNotYetAdoptedError) {
+  } else if (!next.error.empty()) {
     result_.failed_call = sequence_.failed_call;
   }
   AddProbes(next.locks);

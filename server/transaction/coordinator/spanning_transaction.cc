@@ -6,7 +6,6 @@
 
 #include "resp/memory_errors.h"
 #include "server/call/errors.h"
-#include "server/call/features.h"
 #include "server/call/replies.h"
 #include "server/sampling/key_sampler.h"
 #include "server/transaction/coordinator/commit_choice.h"
@@ -135,11 +134,6 @@ void SpanningTransaction::OnRenewed(Replies replies) {
   if (context_.env.map.version() != map_version_) return Fail(Outcome::Misrouted());
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
-  if (next.error == kNotYetAdoptedError && slow_ms() - began_slow_ms_ < kPersistMs) {
-    constexpr uint64_t kAdoptionPollMs = 100;
-    Abort();
-    return context_.sender.After(kAdoptionPollMs, [self = shared_from_this()] { self->Attempt(); });
-  }
   if (!next.error.empty()) return Fail(Refusal(next.error));
   if (next.relays) lifetime_.OnRelayed();
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));

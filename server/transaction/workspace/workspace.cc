@@ -122,11 +122,6 @@ void Workspace::Dispatch(const Nested& nested) {
   std::optional<std::string> page;
   do {
     carry = keys_.FindCarry(nested.command, nested.args, nested.database);
-    if (carry && !features().Has(Feature::kPieces)) {
-      WantFeature(Feature::kPieces);
-      conditions_.unstaged.insert(carry->origin);
-      carry.reset();
-    }
     page = scan_.Reply(nested.command, nested.args, nested.database);
     way = carry || page ? Way::kHere : keys_.Provide(nested.command, nested.args, nested.database);
   } while (Await());

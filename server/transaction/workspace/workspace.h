@@ -44,7 +44,6 @@ struct RunConditions {
   std::string refusal;  // See StepReply::error.
   uint16_t event_classes = 0;
   Repetition repetition;
-  std::set<KeyName> unstaged;  // The values that a run would have staged with Feature::kPieces.
   // The next two are set only while a run can wait. `await` returns true once what the run lacks
   // has been fetched, or false if the run must guess.
   std::function<bool()> await;
@@ -122,8 +121,6 @@ class Workspace final : private CommandRunner,
   // EffectLog, ReadGate, KeyEvents and ChangeObserver
   void LogAsIs(int database) override { Log(database, running_->args); }
   void Log(int database, std::span<const std::string_view> command) override;
-  FeatureSet features() const override { return env_.services.features(); }
-  void WantFeature(Feature feature) override { env_.services.WantFeature(feature); }
   void OnRead(int database, const storage::HashedKey& key) override;
   void OnReadAll() override {}
   void OnKeyEvent(KeyEvent kind, std::string_view event, int database,

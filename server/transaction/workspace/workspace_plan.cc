@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "resp/memory_errors.h"
-#include "server/call/features.h"
 #include "server/call/key_positions.h"
 #include "server/call/ticks.h"
 #include "server/scripting/engine.h"
@@ -100,10 +99,6 @@ class WorkspacePlan final : public Plan {
     Run();
     if (budget_.lacks() && !workspace_->error().empty()) return FailForMemory(workspace_->error());
     if (!workspace_->error().empty()) return {.error = workspace_->error()};
-    if (ShouldAwaitPieces()) {
-      EndWaitingRun();
-      return {.error = kNotYetAdoptedError};
-    }
     if (!workspace_->lacks()) {
       relay_.emplace(env_, fetcher_->copies(), workspace_->relayed());
       return RelayOrCommit({});
@@ -135,23 +130,6 @@ class WorkspacePlan final : public Plan {
     const size_t wanted = budget_.End(/*kept_bytes=*/0);
     memory_error_ = wanted != 0 ? resp::LackError(wanted) : std::string(hopeless_error);
     return {.error = memory_error_};
-  }
-
-  // Adoption takes a moment, unless a node is older or down. So values that are easy to copy do not
-  // wait for it.
-  bool ShouldAwaitPieces() {
-    constexpr size_t kEasyBytesMax = 64 << 20;
-    constexpr size_t kCopies = 10;
-    constexpr uint64_t kAdoptionMs = 3000;
-    size_t bytes = 0;
-    for (const KeyName& name : std::exchange(conditions_.unstaged, {})) {
-      if (const auto& copy = fetcher_->copies().keys.at(name)) bytes += copy->memory_bytes;
-    }
-    if (bytes <= kEasyBytesMax &&
-        base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, kCopies * bytes))
-      return false;
-    if (!pieces_due_ms_) pieces_due_ms_ = env_.time.monotonic_ms + kAdoptionMs;
-    return env_.time.monotonic_ms < *pieces_due_ms_;
   }
 
   Next RelayOrCommit(ByPartition<StepReply> replies) {
@@ -251,7 +229,6 @@ class WorkspacePlan final : public Plan {
   const CoordinatorEnvironment& env_;
   const uint64_t seed_;
   CopyNeeds needs_;
-  std::optional<uint64_t> pieces_due_ms_;
   AttemptBudget budget_{env_.workspace.memory};
   std::string memory_error_;
   // The current attempt.

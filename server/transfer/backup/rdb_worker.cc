@@ -25,7 +25,7 @@ Maintenance::OnCheckpointed WithFirstError(const std::function<void(const std::s
 
 // This file says that a cache runs on checkpoints that a store or a save has left, and whether it
 // has loaded them yet. After that they lack its deletions, so only a start with persistence keeps
-// them. Version 0.2.0 removes it as a temporary file, so a return to that version finds the data.
+// them.
 constexpr const char* kStoreMarker = "/unfinished-rdb-store";
 // It lists partitions, one in each line. The start removes it, so their checkpoints count once.
 constexpr const char* kWarmMarker = "/unfinished-rdb-warm";
@@ -165,8 +165,7 @@ storage::Status RdbWorker::MarkLeftByStore(const Settings& settings, const std::
   return storage::WriteSmallFile(directory + kStoreMarker, kStoreToLoad);
 }
 
-// 0.1.0 would drop the control group's checkpoint if it found a single server's marker. A cluster
-// node's marker has the name of a temporary file, so that 0.1.0 removes it before it can save.
+// Stored directories have both names.
 std::string RdbWorker::disposable_marker() const {
   return directory_ +
          (loop_.settings().cluster_enabled ? "/unfinished-rdb-unsaved" : "/disposable");

@@ -92,7 +92,6 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
                std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
   if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   ++loop_.shared().memory.change_streams;
-  // Also without the feature `commits`: other nodes may know of it before this one does.
   if (loop_.state().partitions() > 1) {
     constexpr uint64_t kSkipsForMs = 60'000;  // A leader may never hear of this node.
     skips_until_ms_ = loop_.monotonic_ms() + kSkipsForMs;

@@ -368,6 +368,8 @@ std::string HttpServer::MetricsText(const Reports& reports) {
   out.Gauge("cluster_nodes_connected", "Those of them that are here, this one included.",
             static_cast<double>(facts.connected.size()));
   const RegistryStatus& registry = node.registry;
+  out.Gauge("cluster_protocol_version", "The protocol version that all members speak.",
+            registry.protocol_version);
   out.Gauge("lost_replicas", "Replicas here that wait to be restored by their peers.",
             static_cast<double>(registry.lost_replicas));
   out.Gauge("unsettled_groups", "Groups whose members are not known to be those that are wanted.",

@@ -198,7 +198,6 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewUnmarkedWriter(Partiti
 
 Result<std::unique_ptr<PlacingWriter>> TieredStore::NewWriter(PartitionId partition, Kind kind,
                                                               TierPlan plan) {
-  rows_->set_allows_chunks(allows_chunks());
   Result<std::unique_ptr<CheckpointWriter>> rows = rows_->NewWriter(partition, kind);
   if (!rows) return tl::unexpected(rows.error());
   return std::make_unique<PlacingWriter>(*this, partition, std::move(*rows), std::move(plan));

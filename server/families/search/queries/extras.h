@@ -78,7 +78,4 @@ struct Extras {
   }
 };
 
-// Version 0.3.0 adds it to QueryText::in_fields of some queries. It names no field.
-inline constexpr std::string_view kNeedsUpgrade = "(this needs all nodes to be newer than 0.2.0)";
-
 }  // namespace server::queries

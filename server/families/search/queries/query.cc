@@ -137,7 +137,6 @@ class QueryParser {
   void ChooseDefaultFields() {
     if (text_.in_fields.size() > kFieldsMax) return in_.Fail(TooMany("INFIELDS", kFieldsMax));
     for (const std::string& name : text_.in_fields) {
-      if (name == kNeedsUpgrade) continue;
       const Field* const field = in_.FindField(name);
       if (field == nullptr || !in_.RequireType(*field, FieldType::kText)) return;
       default_fields_.push_back(field);

@@ -29,8 +29,6 @@ constexpr std::string_view kDefaultStopWords[] = {
     "in",  "into",  "is",   "it",    "no",    "not",  "of",   "on",  "or",  "such", "that",
     "the", "their", "then", "there", "these", "they", "this", "to",  "was", "will", "with"};
 
-constexpr std::string_view kNewerIndexOptions[] = {"LANGUAGE_FIELD", "SCORE_FIELD", "NOOFFSETS",
-                                                   "NOFIELDS", "INDEXALL"};
 constexpr std::string_view kRefusedIndexOptions[] = {"PAYLOAD_FIELD", "NOFREQS"};
 
 std::optional<size_t> PositionOf(std::string_view name, Words names) {
@@ -111,7 +109,6 @@ class SchemaParser {
     constexpr std::string_view kKeyTypes[] = {"HASH", "JSON"};
     const std::string_view word = Next("FT.CREATE");
     const std::string option = base::ToUpper(word);
-    if (PositionOf(option, kNewerIndexOptions)) schema_.has_newer_options = true;
     if (option == "ON") {
       schema_.on_json = Choice<size_t>(option, kKeyTypes) == 1;
     } else if (option == "PREFIX") {
@@ -250,7 +247,6 @@ class SchemaParser {
         kAlgorithms[Choice<size_t>("The vector algorithm", kAlgorithms)];
     options.has_graph = algorithm != "FLAT";
     options.is_vamana = algorithm == "SVS-VAMANA";
-    if (options.is_vamana) schema_.has_newer_options = true;
     const uint32_t count = Count("VECTOR", 0, kWordsMax);
     if (count % 2 != 0) Fail("ERR Bad number of arguments for a vector field: it must be even");
     std::vector<std::string> given;

@@ -63,8 +63,7 @@ struct Schema {
   // The positions of SKIPINITIALSCAN among the words. FT.CREATE refuses it, because each start
   // scans all keys. Stored and imported definitions may have it.
   std::vector<size_t> initial_scan_skips;
-  bool has_newer_options = false;  // Than version 0.3.0 knows.
-  bool indexes_all = false;        // Like the next two, it changes no result.
+  bool indexes_all = false;  // Like the next two, it changes no result.
   bool no_offsets = false;
   bool no_fields = false;
   std::optional<Field> score_field;     // It overrides `score` for its document.

@@ -49,7 +49,6 @@ inline constexpr const storage::FamilyType* kTypes[] = {&BloomFilter::kType};
 inline constexpr Family kFamily = {.category = "bloom",
                                    .module = "bf",
                                    .module_version = 80000,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

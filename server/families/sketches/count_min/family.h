@@ -37,7 +37,6 @@ inline constexpr const storage::FamilyType* kTypes[] = {&CountMinSketch::kType};
 inline constexpr Family kFamily = {.category = "cms",
                                    .module = "bf",
                                    .module_version = 80000,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

@@ -58,7 +58,6 @@ inline constexpr const storage::FamilyType* kTypes[] = {&CuckooFilter::kType};
 inline constexpr Family kFamily = {.category = "cuckoo",
                                    .module = "bf",
                                    .module_version = 80000,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

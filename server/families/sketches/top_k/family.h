@@ -40,7 +40,6 @@ std::span<const commands::CommandDoc> Docs();
 inline constexpr Family kFamily = {.category = "topk",
                                    .module = "bf",
                                    .module_version = 80000,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

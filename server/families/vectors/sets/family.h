@@ -58,7 +58,6 @@ inline constexpr const storage::FamilyType* kTypes[] = {&VectorSet::kType};
 inline constexpr Family kFamily = {.category = "vectorset",
                                    .module = "vectorset",
                                    .module_version = 1,
-                                   .feature = Feature::kFamilies,
                                    .types = kTypes,
                                    .commands = kCommands,
                                    .docs = Docs};

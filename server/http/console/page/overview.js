@@ -40,7 +40,8 @@ function tiles({cluster, nodes, 'time-ms': now}) {
   const backup = cluster['last-backup'];
   const copies = cluster['replication-factor'];
   return h('div', 'tiles',
-      tile('Nodes up', `${nodes.filter((node) => node.health === 'up').length} of ${nodes.length}`, `version ${versions.join(', ')}`),
+      tile('Nodes up', `${nodes.filter((node) => node.health === 'up').length} of ${nodes.length}`,
+          `version ${versions.join(', ')}${cluster.mode === 'single' ? '' : `, protocol ${cluster['protocol-version']}`}`),
       tile('Partitions', format.count(cluster.partitions), cluster.mode === 'single' ? 'single server' : `${format.plural(copies, 'replica')} each`),
       tile('Keys', format.count(cluster.keys), `${format.size(cluster['data-bytes'])} ${cluster.mode === 'single' ? 'of data' : 'in one copy'}`),
       tile('Last backup', backup ? `${format.seconds((now - backup['time-ms']) / 1000)} ago` : 'None',

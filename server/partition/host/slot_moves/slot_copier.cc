@@ -164,12 +164,7 @@ void SlotCopier::Await(Cold cold) {
 }
 
 // The source's replicas delete the key after the move, so none of them may still have its value.
-void SlotCopier::CopyLost(int database, const storage::ItemHead& item, bool is_walked) {
-  if (!partition_.services().features().Has(Feature::kUnreadable)) {
-    partition_.services().WantFeature(Feature::kUnreadable);
-    return Await(
-        {Key(item.key(), database), partition_.keyspace().tier().Suspect(item), is_walked});
-  }
+void SlotCopier::CopyLost(int database, const storage::ItemHead& item) {
   databases_.insert(database);
   Add({.kind = KeyChange::Kind::kPut,
        .database = database,
@@ -202,7 +197,7 @@ void SlotCopier::CopyCold(size_t bytes_max) {
     const auto& [name, database] = cold.key;
     if (const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(name))) {
       if (storage::ValueTier::IsHopeless(*cold.handle) && item->lacks_value()) {
-        CopyLost(database, *item, cold.is_walked);
+        CopyLost(database, *item);
       } else {
         CopyOrPostpone(database, *item, cold.is_walked);
       }
@@ -210,18 +205,6 @@ void SlotCopier::CopyCold(size_t bytes_max) {
       Add({.database = database, .key = name});
     }
   }
-}
-
-// Adopting the feature bars the way back to 0.2.0, which a small gain does not justify. It takes a
-// moment, unless a node is older or down.
-bool SlotCopier::ShouldAwaitFeature(size_t value_bytes) {
-  constexpr size_t kPiecesMin = 64;
-  if (!base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork, 3 * value_bytes))
-    return true;
-  if (value_bytes < kPiecesMin * piece_bytes()) return false;
-  const uint64_t now_ms = partition_.state().monotonic_ms();
-  if (!feature_due_ms_) feature_due_ms_ = now_ms + options_.adoption_ms;
-  return now_ms < *feature_due_ms_;
 }
 
 // Returns false if the next value cannot be read now.
@@ -233,18 +216,12 @@ bool SlotCopier::FreezeNext() {
   if (!LoadHuge(key)) return false;
   storage::Keyspace& keyspace = partition_.keyspace();
   const storage::ItemHead* item = keyspace.database(key.second).Find(keyspace.Hash(key.first));
-  const bool has_feature = partition_.services().features().Has(Feature::kPieces);
   base::Reservation record_memory(partition_.options().memory, base::MemoryUse::kUpkeep);
   const size_t record_bytes = item != nullptr && !item->needs_load()
                                   ? storage::RecordMemoryOf(item->loaded()).to_encode
                                   : 0;
-  is_blocked_ =
-      has_feature ? record_bytes != 0 && record_memory.GrowOrWait(record_bytes) != base::Grant::kYes
-                  : item != nullptr && ShouldAwaitFeature(item->memory_bytes());
-  if (is_blocked_) {
-    if (!has_feature) partition_.services().WantFeature(Feature::kPieces);
-    return false;
-  }
+  is_blocked_ = record_bytes != 0 && record_memory.GrowOrWait(record_bytes) != base::Grant::kYes;
+  if (is_blocked_) return false;
   waiting.erase(key);
   // A change has deleted or shrunk the value, and is passed on like any other.
   if (item == nullptr || (followed_.contains(key) && !changed_.contains(key))) return true;
@@ -256,10 +233,6 @@ bool SlotCopier::FreezeNext() {
   if (item->needs_load()) {
     CopyOrPostpone(key.second, *item, is_walked);
     return true;
-  }
-  if (!has_feature) {
-    Copy(key.second, item->loaded());
-    return false;
   }
   databases_.insert(key.second);
   followed_.insert(key);

@@ -36,7 +36,6 @@ class SlotCopier final : private ChangeListener {
     size_t effect_bytes_max = 16 << 20;  // Beyond it, a large value is copied again.
     size_t changed_keys_max = 250'000;   // Beyond it, the sequence is broken.
     size_t piece_bytes_min = 1024;       // For frozen values, whatever `slice_bytes` is.
-    uint64_t adoption_ms = 3000;         // How long a large value waits for Feature::kPieces.
   };
 
   // The partition must lead, and have no other copier.
@@ -66,7 +65,7 @@ class SlotCopier final : private ChangeListener {
   bool reads_huge_value() const {
     return frozen_ && frozen_->memory_bytes > options_.effect_bytes_max;
   }
-  // The next value needs more memory than there is, or else Feature::kPieces.
+  // The next value needs more memory than there is.
   bool is_blocked() const { return is_blocked_; }
   bool awaits_disk() const {
     return awaits_cold() || (awaited_huge_ && !awaited_huge_->has_arrived);
@@ -113,12 +112,11 @@ class SlotCopier final : private ChangeListener {
   void OnEffect(int database, std::span<const std::string_view> effect, int64_t now_ms);
   void StopFollowing(std::string_view name);
   void Copy(int database, const storage::Item& item);
-  bool ShouldAwaitFeature(size_t value_bytes);
   size_t piece_bytes() const { return std::max(options_.slice_bytes, options_.piece_bytes_min); }
   void CopyOrPostpone(int database, const storage::ItemHead& item, bool is_walked);
   void Await(Cold cold);
   void CopyCold(size_t bytes_max);
-  void CopyLost(int database, const storage::ItemHead& item, bool is_walked);
+  void CopyLost(int database, const storage::ItemHead& item);
   bool LoadHuge(const Key& key);
   bool awaits_cold() const { return !cold_.empty() && !cold_.front().handle->has_arrived; }
   void ReadLarge(bool walks);
@@ -146,7 +144,6 @@ class SlotCopier final : private ChangeListener {
   storage::ValueHandle awaited_huge_;  // The next value to be frozen.
   std::map<Key, int> huge_copies_;     // How often each huge value has been frozen.
   bool is_blocked_ = false;
-  std::optional<uint64_t> feature_due_ms_;
   std::deque<KeyChange> ready_;
   size_t ready_bytes_ = 0;
   size_t effect_bytes_ = 0;    // A part of those.

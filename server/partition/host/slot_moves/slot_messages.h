@@ -1,5 +1,5 @@
 // The messages from the source of a move of slots to its target, and the replies. `Fields` defines
-// their wire format; see base/field_codec.h. They need Feature::kSlots.
+// their wire format; see base/field_codec.h.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ struct SlotChunkReply {
     kStored,
     kNotYet,      // Send the chunk again later.
     kStartAgain,  // The attempt cannot continue.
-    kNoRoom,      // Like kNotYet, because a replica lacks the memory. It needs Feature::kPieces.
+    kNoRoom,      // Like kNotYet, because a replica lacks the memory.
   };
   Status status = Status::kStored;
   uint64_t attempt = 0;                    // The target's last one.

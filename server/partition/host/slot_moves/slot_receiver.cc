@@ -101,10 +101,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
       partition.slots().Log({SlotEdit::Kind::kRecord, record});
     return ChunkStatus::kStored;
   }
-  if (!ReplicasCanHold(partition, chunk)) {
-    return partition.services().features().Has(Feature::kPieces) ? ChunkStatus::kNoRoom
-                                                                 : ChunkStatus::kNotYet;
-  }
+  if (!ReplicasCanHold(partition, chunk)) return ChunkStatus::kNoRoom;
   const SlotEdit edit{.changes = std::move(chunk.changes)};
   const storage::Status loaded = partition.slots().LoadValues(edit);
   if (!loaded) on_unreadable(loaded.error());

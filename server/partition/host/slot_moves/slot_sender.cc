@@ -79,7 +79,7 @@ void SlotSender::Continue() {
     for (const KeyChange& change : chunk.changes) unpaid_bytes_ += walks ? change.bytes() : 0;
     if (chunk.changes.empty() && copier_.awaits_disk()) return Pause(1);
     if (chunk.changes.empty() && copier_.is_blocked())
-      return WaitFor("a large value needs more memory, or the upgrade of all nodes");
+      return WaitFor("a large value needs more memory");
     CountChunk();
     if (copier_.reads_huge_value() && std::exchange(ticket_, 0) != 0) Unlock();
   }
@@ -121,9 +121,6 @@ void SlotSender::ProveLeadership() {
 
 void SlotSender::SendChunk() {
   if (copier_.has_flushed()) {
-    // A target of 0.3.0 confirms a chunk that it has already, and would not see the flush in it.
-    failed_ = failed_ || may_be_stored_;
-    if (failed_) return;
     std::optional<SlotChunk> chunk = base::DecodeFields<SlotChunk>(unsent_->steps[0].args[1]);
     assert(chunk);
     copier_.AddFlushes(chunk->changes);
@@ -143,7 +140,6 @@ void SlotSender::OnReply(const Outcome& outcome) {
   std::optional<SlotChunkReply> reply;
   if (outcome.status == Outcome::Status::kReplied && !outcome.reply.empty())
     reply = base::DecodeFields<SlotChunkReply>(std::string_view(outcome.reply).substr(1));
-  may_be_stored_ = may_be_stored_ || !reply;
   if (!reply || reply->status == SlotChunkReply::Status::kNotYet) {
     Unlock();
     return Pause(kRepeatChunkMs);
@@ -157,7 +153,6 @@ void SlotSender::OnReply(const Outcome& outcome) {
     return Pause(1);
   replaces_ = reply->attempt;
   unsent_.reset();
-  may_be_stored_ = false;
   if (reply->status == SlotChunkReply::Status::kStored) {
     tallies_ = std::move(reply->tallies);
     ++chunks_;

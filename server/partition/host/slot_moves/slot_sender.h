@@ -67,7 +67,6 @@ class SlotSender {
   bool is_proven_ = false;
   bool awaits_ = false;
   bool failed_ = false;
-  bool may_be_stored_ = false;  // A reply to unsent_ is missing.
   uint64_t paused_until_ms_ = 0;
   uint64_t chunks_ = 0;                          // Those that the target has stored.
   std::shared_ptr<const PartitionCall> unsent_;  // The next one, once it is made.

@@ -42,7 +42,7 @@ ReplicaTier::ReplicaTier(HostStatus& status, Partition& partition, Snapshots& sn
         if (send) send(to, message.Encode());
       }),
       snapshots_(snapshots),
-      repair_(status, partition, snapshots, send_),
+      repair_(status, partition, send_),
       readers_(environment.readers),
       store_(environment.store),
       on_arrived_(std::move(on_arrived)) {

@@ -10,7 +10,7 @@
 
 namespace server {
 
-// It travels as EncodeFields writes it. 0.3.0 knows only kWarmUp and kWarm, and drops the others.
+// It travels as EncodeFields writes it.
 struct TierMessage {
   enum Kind : uint8_t {
     kWarmUp = 3,  // The sender leads, and is about to hand over to the receiver.

@@ -5,7 +5,6 @@
 
 #include "resp/split_args.h"
 #include "server/partition/host/tiering/wanted_keys.h"
-#include "server/partition/replica/memory_shortage.h"
 #include "server/partition/replica/replica_id.h"
 #include "storage/keyspace/value_codec.h"
 
@@ -13,7 +12,6 @@ namespace server {
 namespace {
 
 constexpr uint64_t kTryAgainMs = 500;
-constexpr uint64_t kSilenceMs = 3000;
 constexpr size_t kAskedBytesMax = 4 << 20;
 
 size_t AnswerBytesOf(const storage::ItemHead& item) {
@@ -28,7 +26,6 @@ storage::ItemHead* ValueRepair::Find(const storage::KeyName& key) const {
 }
 
 void ValueRepair::Tick() {
-  FallBack();
   if (idle()) return;
   const raft::Core& core = state_.core();
   peers_.clear();
@@ -125,11 +122,6 @@ void ValueRepair::Ask(const storage::KeyName& key, const storage::ItemHead& item
     return;
   if (state.questions == 0) state.asked_since_ms = now_ms;
   const raft::NodeId peer = peers_[state.questions % peers_.size()];
-  if (state.questions >= peers_.size() && now_ms >= state.asked_since_ms + kSilenceMs &&
-      !state.answered.contains(peer)) {
-    silent_.insert(peer);
-    silent_until_ms_ = now_ms + 2 * kLastingMs;
-  }
   if (state.questions == 0 || state.watch->dirty ||
       state.slot_epoch != state_.slot_record().epoch) {
     state.watch->abandoned = true;
@@ -212,29 +204,6 @@ bool ValueRepair::Take(const storage::KeyName& key, const TierMessage& answer,
   if (!fresh) return false;
   keyspace.tier().Restore(key, std::move(*fresh));
   return true;
-}
-
-// A peer that runs but stays silent is of version 0.3.0, or lacks the memory to answer. A leader
-// hands over to that peer, and then gets a snapshot from it.
-void ValueRepair::FallBack() {
-  const uint64_t now_ms = state_.slow_ms();
-  const bool is_whole = idle() && partition_.keyspace().tally().unreadable_keys == 0;
-  if (is_whole || (now_ms >= silent_until_ms_ && !snapshots_.receiving())) silent_.clear();
-  snapshots_.SetRepair(silent_.contains(NodeOf(state_.leader())));
-  const raft::Core& core = state_.core();
-  if (silent_.empty() || !state_.IsLeader() || core.transferring() ||
-      core.configuration().joint() || now_ms < hand_over_due_ms_)
-    return;
-  for (const raft::Progress& follower : core.followers()) {
-    if (!silent_.contains(NodeOf(follower.id)) || !core.configuration().IsVoter(follower.id) ||
-        !core.IsCaughtUp(follower.id, raft::kIndexMax) ||
-        status_.shortage().IsFollowerShort(follower.id))
-      continue;
-    hand_over_due_ms_ = now_ms + kLastingMs;
-    status_.set_quiet(false);
-    status_.RequestFlush();
-    return BeginTransfer(partition_, follower.id);
-  }
 }
 
 // A missing file has thousands of keys, so after a burst there is one line a second.

@@ -10,13 +10,11 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "server/call/watch_state.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/tiering/tier_message.h"
 #include "server/partition/replica/host_owner.h"
-#include "server/partition/replica/snapshots.h"
 #include "storage/keyspace/tiering/value_tier.h"
 
 namespace server {
@@ -26,9 +24,8 @@ class ValueRepair {
   // An error that may pass, or a peer's silence, counts as lasting after this time.
   static constexpr uint64_t kLastingMs = 10'000;
 
-  ValueRepair(HostStatus& status, Partition& partition, Snapshots& snapshots,
-              const SendTierMessage& send)
-      : status_(status), partition_(partition), snapshots_(snapshots), send_(send) {}
+  ValueRepair(HostStatus& status, Partition& partition, const SendTierMessage& send)
+      : status_(status), partition_(partition), send_(send) {}
 
   void Tick();
   void OnAnswer(raft::NodeId node, TierMessage answer);
@@ -62,23 +59,18 @@ class ValueRepair {
   void Ask(const storage::KeyName& key, const storage::ItemHead& item, Case& state);
   void GiveUp(const storage::KeyName& key, storage::ItemHead& item, const Case& state);
   bool Take(const storage::KeyName& key, const TierMessage& answer, const raft::Position& position);
-  void FallBack();
   void Report(bool error, std::string_view event, const storage::KeyName& key, const Case& state);
   storage::ItemHead* Find(const storage::KeyName& key) const;
 
   HostStatus& status_;
   Partition& partition_;
   PartitionState& state_ = partition_.state();
-  Snapshots& snapshots_;
   const SendTierMessage& send_;
   std::map<storage::KeyName, Case> cases_;
   std::map<storage::KeyName, TierMessage> answers_;  // They wait for this replica's log.
   std::vector<raft::NodeId> peers_;                  // Nodes, in the order in which they are asked.
   raft::NodeId helpful_ = raft::kNobody;             // The node of the last answer.
   size_t asked_bytes_ = 0;
-  std::set<raft::NodeId> silent_;  // Nodes that have let some key wait.
-  uint64_t silent_until_ms_ = 0;
-  uint64_t hand_over_due_ms_ = 0;
   uint64_t reports_end_ms_ = 0;
   bool has_changed_ = false;
 };
