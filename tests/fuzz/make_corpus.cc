@@ -114,8 +114,7 @@ void SaveDocuments() {
   announcement.knows = {{name, {"::1", 17002}}};
   SavePeer("announcement", Frame(PeerFrame::kAnnouncement, Encode(announcement)));
 
-  server::Registry registry{
-      .cluster_id = name, .revision = 2, .features = server::FeatureSet::All()};
+  server::Registry registry{.cluster_id = name, .revision = 2};
   registry.nodes = {
       {.name = name, .stable_name = "node-0.loom:17001", .zone = "a b", .seat = node}};
   registry.control.replicas = {node};

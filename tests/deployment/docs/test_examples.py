@@ -12,7 +12,7 @@ import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
-from loomtools import case, certificates, families, own_network, resp
+from loomtools import case, certificates, own_network, resp
 from loomtools.deployment import ELECTING
 from loomtools.server import ROOT, Server
 
@@ -37,7 +37,6 @@ class Examples(case.Case):
     def test_each_dialogue_with_redis_cli_on_a_server_and_on_a_cluster(self) -> None:
         for fleet in self.deploy(), self.deploy(view="one-redis", partitions=4):
             node = fleet.servers[-1]
-            families.adopt(self.connect(node))
             for page, blocks in blocks_by_page("> ").items():
                 node.call("FLUSHALL")
                 for exchange in re.split(r"^> ", "".join(blocks), flags=re.M)[1:]:

@@ -6,7 +6,6 @@ from typing import Any
 
 from . import resp
 from .server import ROOT
-from .wait import wait_until
 
 SAMPLES = {path.stem: path.read_text().splitlines()
            for path in sorted(pathlib.Path(ROOT, "tests/compatibility/families/samples").glob("*.txt"))}
@@ -17,17 +16,6 @@ def lines_of(family: str, key: str, rounds: range) -> list[str]:
     """Returns inline commands. Round 0 creates the value."""
     first, *rest = (re.sub(r"(?<= )k(?= |$)", key, line) for line in SAMPLES[family])
     return [line.replace("%", str(number)) for number in rounds for line in (rest if number else [first])]
-
-
-def adopt(client: resp.Connection) -> None:
-    """A cluster enables suggestions on their first use, and each partition's leader learns that a moment later."""
-    def stores(key: str) -> bool:
-        client.send("FT.SUGADD", key, "text", 1)
-        return not str(client.read_or_error()).startswith("TRYAGAIN")
-
-    keys = [f"adopt:{number}" for number in range(32)]
-    wait_until(lambda: all(map(stores, keys)), 60, "suggestions are enabled")
-    client.call_all([("DEL", key) for key in keys])
 
 
 def play(port: int, rounds: range) -> None:

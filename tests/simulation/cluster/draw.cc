@@ -52,7 +52,6 @@ void DrawShape(const PlanLimits& limits, Random& random, Plan& plan) {
   plan.settings["threads"] = std::to_string(random.Percent(50) ? 1 : random.Between(2, 3));
   if (plan.Has("password")) plan.settings["requirepass"] = "secret";
   if (random.Percent(30)) plan.settings["read-consistency"] = "readindex";
-  if (random.Percent(75)) plan.settings["cluster-features"] = "all";
   if (random.Percent(30))
     plan.settings["spare-replica-interval-ms"] = random.Percent(50) ? "0" : "20";
   if (random.Percent(50)) plan.election_timeout_ms = 10 * random.Between(30, 100);

@@ -34,7 +34,6 @@ SettingTexts ClusterSettingsOf(const Plan& plan, Seat seat) {
     return settings;
   }
   settings["cluster-enabled"] = "yes";
-  settings["cluster-features"] = "on-demand";  // As after an upgrade. Most random plans set `all`.
   settings["partitions"] = std::to_string(plan.partitions);
   settings["bootstrap-expect"] = std::to_string(plan.nodes);
   if (plan.Has("dns")) {

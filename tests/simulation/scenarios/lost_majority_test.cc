@@ -25,15 +25,6 @@ TEST_CASE("majority: the control group recovers when all its members are back") 
   CHECK(fleet.Read() == "first");
 }
 
-TEST_CASE("majority: a recovered control group keeps the way back to 0.2.0 open") {
-  Fleet fleet({.partitions = 1, .logged = false, .keeps_data = false});
-  fleet.Form();
-  for (Seat seat = 1; seat <= 2; ++seat) fleet.Replace(seat);
-  fleet.AwaitWhole();
-  fleet.Run(5 * kSecond);
-  CHECK_FALSE(fleet.registry().features.Has(server::Feature::kCommits));
-}
-
 TEST_CASE("majority: a replica that has missed a move does not wait for the wiped one") {
   Fleet fleet({.nodes = 4, .partitions = 1, .logged = false, .keeps_data = false});
   fleet.Form();

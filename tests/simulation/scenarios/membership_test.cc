@@ -13,9 +13,7 @@ TEST_CASE("cluster: three nodes that see each other form one, once") {
   const server::Registry formed = fleet.registry();
   fleet.Run(10 * kSecond);
   CHECK(fleet.registry() == formed);
-  CHECK(formed.features ==
-        server::kDefaultFeatures.Without(
-            {server::Feature::kPieces, server::Feature::kCommits, server::Feature::kUnreadable}));
+  CHECK(formed.protocol_version == server::kProtocolVersion);
   CHECK(fleet.node(1).disk().counts().writes == writes);
   for (const auto& replica : fleet.Meta(1).replicas) CHECK(replica.founders.size() == 3);
 }

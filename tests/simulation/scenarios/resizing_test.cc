@@ -105,13 +105,10 @@ TEST_CASE("resizing: one Redis stays whole when a new node replaces a dead one")
 }
 
 TEST_CASE("resizing: one Redis stays whole while each node holds all keys") {
-  Fleet fleet(
-      {.traits = {"forwarding", "one-redis"},
-       .nodes = 4,
-       .settings = {
-           {"partitions", "auto"}, {"partition-size-max", "1mb"}, {"cluster-features", "auto"}}});
+  Fleet fleet({.traits = {"forwarding", "one-redis"},
+               .nodes = 4,
+               .settings = {{"partitions", "auto"}, {"partition-size-max", "1mb"}}});
   fleet.Form(/*spare=*/1);
-  CHECK(fleet.registry().features.Has(server::Feature::kCommits));
   const std::string value(50'000, 'v');
   fleet.Write(value);
   fleet.Run(20 * kSecond);

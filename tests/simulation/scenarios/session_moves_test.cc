@@ -33,8 +33,6 @@ class MovingRig final : private NodeObserver, public SessionRig {
 
   void Begin(uint32_t from, uint32_t to, const SlotSet& slots) {
     server::Registry next = *node().registry();
-    next.features =
-        next.features | server::FeatureSet{server::Feature::kSlots, server::Feature::kTransactions};
     next.map.Plan(from, to, slots);
     const uint64_t before = next.revision++;
     node().Post(0, [this, before, text = server::Encode(next)] {

@@ -48,7 +48,6 @@ SessionRig::~SessionRig() {
 
 // The balancer leaves a new leader in place for more than a second.
 void SessionRig::GatherLeaders() {
-  Run(500);  // The cluster adopts its features.
   cluster.Await(Stage::kServesWithin, "node 1", [this] {
     bool leads_all = true;
     for (uint32_t partition = 0; partition < cluster.plan.partitions; ++partition) {

@@ -302,17 +302,4 @@ TEST_CASE("session: internal commands are unknown to clients and scripts") {
   CHECK(rig.Ask(client, "http.delete a b \"\" \"\"") == ":0|");
 }
 
-TEST_CASE("session: a command waits for the feature that its row names") {
-  SessionRig rig({.mode = ServerMode::kCluster});
-  auto& client = rig.Connect();
-  const auto is_refused = [&](server::FeatureSet features) {
-    rig.shard(0).state().features = features;
-    rig.Send(client, "CLUSTER DRAIN nobody");
-    rig.Settle();
-    return client.TakeOutput().find(server::kNotUpgradedError) != std::string::npos;
-  };
-  CHECK(is_refused({server::Feature::kCalls, server::Feature::kTransactions}));
-  CHECK_FALSE(is_refused({server::Feature::kDrain}));
-}
-
 }  // namespace sim

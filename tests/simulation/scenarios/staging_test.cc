@@ -44,12 +44,10 @@ TEST_CASE("staging: a value above partition-size-max causes no split until it is
 }
 
 TEST_CASE("staging: with tiering, pieces do not raise what the other values count for") {
-  Fleet fleet({.nodes = 1,
-               .partitions = 1,
-               .settings = {{"tiering", "yes"},
-                            {"maxmemory", "32mb"},
-                            {"partition-size-max", "4mb"},
-                            {"cluster-features", "all"}}});
+  Fleet fleet(
+      {.nodes = 1,
+       .partitions = 1,
+       .settings = {{"tiering", "yes"}, {"maxmemory", "32mb"}, {"partition-size-max", "4mb"}}});
   fleet.Form();
   const auto ask = [&](const Words& command) { return Client(fleet.cluster).Insist(command).text; };
   for (int number = 0; number < 30; ++number)

@@ -8,10 +8,8 @@ constexpr int kTaggedKeys = 60;  // Each takes a hundredth of the memory.
 
 Plan EvictingPlan(const std::string& tiering) {
   return {.partitions = 3,
-          .settings = {{"tiering", tiering},
-                       {"maxmemory", "400000"},
-                       {"maxmemory-policy", "allkeys-lru"},
-                       {"cluster-features", "all"}}};
+          .settings = {
+              {"tiering", tiering}, {"maxmemory", "400000"}, {"maxmemory-policy", "allkeys-lru"}}};
 }
 
 // Returns the command that counts them.
@@ -59,9 +57,7 @@ TEST_CASE("tier limits: a split leaves a slot that no longer fits twice without 
 }
 
 TEST_CASE("tier limits: a move ends although another database is flushed all the time") {
-  Plan plan{.traits = {"forwarding", "one-redis"},
-            .partitions = 3,
-            .settings = {{"cluster-features", "all"}}};
+  Plan plan{.traits = {"forwarding", "one-redis"}, .partitions = 3};
   plan.limits.slot_slice_bytes = 1000;
   Fleet fleet(plan);
   fleet.Form();
@@ -86,11 +82,9 @@ TEST_CASE("tier limits: a moving list keeps its elements when a read fails on th
   int restarts = 0;
   for (Seat failing = 1; failing <= 3; ++failing) {  // The target's leader, and each follower.
     CAPTURE(failing);
-    Plan plan{
-        .traits = {"forwarding", "one-redis"},
-        .partitions = 3,
-        .settings = {
-            {"tiering", "yes"}, {"enable-debug-command", "yes"}, {"cluster-features", "all"}}};
+    Plan plan{.traits = {"forwarding", "one-redis"},
+              .partitions = 3,
+              .settings = {{"tiering", "yes"}, {"enable-debug-command", "yes"}}};
     plan.limits.slot_slice_bytes = 1000;
     Fleet fleet(plan);
     fleet.Form();

@@ -8,10 +8,8 @@ const std::string kValue(1000, '.');
 
 Plan TieredPlan(const std::string& policy) {
   return {.partitions = 1,
-          .settings = {{"tiering", "yes"},
-                       {"maxmemory-policy", policy},
-                       {"enable-debug-command", "yes"},
-                       {"cluster-features", "all"}}};
+          .settings = {
+              {"tiering", "yes"}, {"maxmemory-policy", policy}, {"enable-debug-command", "yes"}}};
 }
 
 // Each call makes a new value file on every node.

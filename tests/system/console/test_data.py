@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from console_case import MARKUP, ClusterTest
 from fixture import WAIT_SECONDS
-from loomtools import families, resp
+from loomtools import resp
 from loomtools.case import main
 from loomtools.wait import wait_until
 
@@ -112,8 +112,6 @@ class Data(ClusterTest):
         self.browser.click("Cancel")
 
     def test_every_type_has_a_view(self) -> None:
-        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
-            families.adopt(client)
         self.call("ACL", "SETUSER", "reader", "on", ">password", "~*", "+@read")
         self.log_in("reader")
         for kind in sorted(registered_types()):
@@ -235,8 +233,6 @@ class Data(ClusterTest):
             self.see_in("tr", row)
 
     def test_suggestions_do_not_show_their_rank_as_the_stored_score(self) -> None:
-        with resp.Connection(self.node.port, timeout=WAIT_SECONDS) as client:
-            families.adopt(client)
         self.call("FT.SUGADD", "s", "shoe", 1)
         self.open_key("s")
         self.submit(".lookup input", "shoe")

@@ -105,7 +105,7 @@ class WholeCluster(Case):
             self.assertRegex(client.socket.makefile("rb").read().strip(), rb"^-NOMASTERLINK no RDB file can be made")
 
     def test_a_replica_joins_while_transactions_log_their_values_once(self) -> None:
-        nodes = self.start("one-redis", "cluster-features all")
+        nodes = self.start("one-redis")
         chance = random.Random(3)
 
         def write() -> None:

@@ -30,8 +30,6 @@ class FullNodes:
         *self.clients, self.filler = clients
         self.client = clients[0]
         self.filler.call("SELECT", 1)
-        for node in fleet.servers:  # The first use makes a cluster adopt the feature.
-            wait_until(lambda: node.answers("RESTORE.FINISH", KEY, 0, 0) == 0, options.timeout, "pieces are enabled")
         self.fillers = 0
         self.held: tuple[str, int] | None = None
         self.built: tuple[int, Any] = 0, None

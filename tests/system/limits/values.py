@@ -6,7 +6,7 @@ import functools
 import random
 from collections.abc import Callable, Sequence
 
-from loomtools import families, resp
+from loomtools import resp
 
 KEY = "value"
 BATCH_BYTES = 256 << 10
@@ -105,8 +105,6 @@ def batch(kind: Kind, numbers: range, element_bytes: int) -> tuple[bytes, int]:
 
 def build(client: resp.Connection, kind: Kind, size: int, element_bytes: int, count: int = 0) -> int:
     """Adds elements until the value takes `size` bytes, or has `count` of them. Returns their number."""
-    if kind is KINDS["suggestions"]:
-        families.adopt(client)
     for command in words(kind.create(size)):
         client.call(*command)
     bytes_each = kind.bytes_each or element_bytes

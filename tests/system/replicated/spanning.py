@@ -15,7 +15,7 @@ NEAR_A = forwarding.key_in(1, "near")
 class Spanning(ThreeNodes):
     cluster: Deployment
     runs_in_any_shape = False
-    arguments: tuple[str, ...] = ("--cluster-features", "on-demand")
+    arguments: tuple[str, ...] = ()
 
     @classmethod
     def setUpClass(cls) -> None:

@@ -15,11 +15,6 @@ class AcrossPartitions(Spanning):
     runs_in_any_shape = True
     arguments = ("--enable-debug-command", "yes")
 
-    def setUp(self) -> None:
-        super().setUp()
-        for client in self.client, self.second, self.third:
-            families.adopt(client)
-
     def test_a_value_is_renamed_and_copied_to_other_partitions(self) -> None:
         for family in SAMPLES:
             with self.subTest(family):
@@ -89,8 +84,6 @@ class Failures(ThreeNodes):
 
     def check_survival(self, *arguments: str) -> None:
         self.start(*ELECTING, "--enable-debug-command", "yes", *arguments)
-        for node in self.fleet.servers:
-            families.adopt(self.connect(node))
         self.leader.call("BF.RESERVE", "large", 0.001, 2_000_000)
         families.play(self.follower.port, range(3))
         for node in self.fleet.servers:
@@ -117,21 +110,9 @@ class Failures(ThreeNodes):
     def test_values_survive_two_failovers_without_a_log(self) -> None:
         self.check_survival("--appendonly", "no")
 
-    def test_the_first_suggestion_waits_for_the_feature_and_keeps_its_place_in_a_pipeline(self) -> None:
-        self.start()
-        self.assertEqual(self.connect(self.leader).call_all(
-            [("MULTI",), ("FT.SUGADD", "key", "one", 1), ("EXEC",), ("FT.SUGLEN", "key")]), ["OK", "QUEUED", [1], 1])
-        self.assertEqual(self.other.call("FT.SUGADD", "key", "two", 1), 2)
-
-    def test_a_script_enables_suggestions(self) -> None:
-        self.start()
-        script = "return redis.call('FT.SUGADD', KEYS[1], 'text', 1)"
-        self.eventually(lambda: self.follower.answers("EVAL", script, 1, "key"), 1)
-
     def test_values_are_evicted_at_the_memory_limit(self) -> None:
         self.start("--maxmemory-policy", "allkeys-lru")
         client = self.connect(self.follower)
-        families.adopt(client)
         families.play(self.follower.port, range(3))
         self.assertEqual(client.call("DBSIZE"), len(SAMPLES))
         client.call("CONFIG", "SET", "maxmemory", 1)

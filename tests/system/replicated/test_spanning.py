@@ -69,12 +69,7 @@ def text(reply: Any) -> Any:
     return reply.decode() if isinstance(reply, bytes) else reply
 
 
-ALL_FEATURES = ("--cluster-features", "all")  # The tests of scripts commit in two rounds.
-
-
 class Commands(Spanning):
-    arguments = ALL_FEATURES
-
     def test_a_transaction_commits_in_one_round_and_logs_its_values_once(self) -> None:
         first, second = "x" * 400_000, "y" * 400_000
 
@@ -492,7 +487,7 @@ class Commands(Spanning):
 
 
 class KilledLeader(Spanning):
-    arguments = (*ELECTING, *ALL_FEATURES)
+    arguments = ELECTING
 
     def test_transactions_take_effect_once_and_blocked_clients_wait_on(self) -> None:
         victim = self.cluster.leader_of(A)

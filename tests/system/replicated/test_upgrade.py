@@ -115,10 +115,6 @@ class Upgrade(ThreeNodes):
         cluster = self.enterContext(Deployment.partitioned(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         self.upgrade(cluster, forwarding.PARTITIONS)
 
-    def test_forwarding_with_all_features(self) -> None:
-        settings = [*forwarding.FOR_TESTS, *TIMEOUTS, "--cluster-features", "all"]
-        self.upgrade(self.enterContext(Deployment.partitioned(RELEASED, settings)), forwarding.PARTITIONS)
-
 
 if __name__ == "__main__":
     if not RELEASED:

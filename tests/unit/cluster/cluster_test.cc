@@ -7,7 +7,7 @@ namespace {
 
 TEST_CASE("cluster: a proposer needs timely promises and a disk, and uses what all support") {
   LoneNode node(std::nullopt);
-  node.peers[3].features = {Feature::kCalls};
+  node.peers[3].protocol_version = kProtocolOf040;
   const auto forms = [&] {
     for (const int peer : {2, 3})
       node.cluster.OnFrame(NameOf(peer), PeerFrame::kPrepared, std::string(40, 'c'));
@@ -20,7 +20,7 @@ TEST_CASE("cluster: a proposer needs timely promises and a disk, and uses what a
   node.disk_works = true;
   node.Run(4000);
   REQUIRE(forms());
-  CHECK(node.cluster.registry()->features == FeatureSet{Feature::kCalls});
+  CHECK(node.cluster.registry()->protocol_version == kProtocolOf040);
 }
 
 TEST_CASE("drain: a request whose repetition is refused does not take effect later") {
@@ -76,19 +76,6 @@ TEST_CASE("majority: a late report of a term from before a recovery hides no lea
   node.Run(3000);
   CHECK(node.cluster.KnowsLeaders());
   CHECK(node.announced.leads.size() == 1);
-}
-
-TEST_CASE("versions: a node announces the features that it wants, and heeds what its peers lack") {
-  LoneNode node(RegistryOf(3, 1, {}));
-  node.peers[3].features = {};
-  node.cluster.WantFeature(Feature::kStreams);
-  node.Run(50);
-  CHECK(node.cluster.Resize({.value = 3}).has_value());
-  node.peers[3].features = FeatureSet::All();
-  node.Run(50);
-  CHECK_FALSE(node.cluster.Resize({.value = 3}).has_value());
-  node.Run(50);
-  CHECK(node.announced.wants == FeatureSet{Feature::kStreams, Feature::kSlots});
 }
 
 TEST_CASE("cluster: an announcement is read as it was written, and damage never crashes") {

@@ -11,9 +11,9 @@ namespace {
 using Ask = ResizeRequest::Kind;
 
 struct Controlled {
-  explicit Controlled(int nodes, uint32_t partitions = 16, FeatureSet features = kDefaultFeatures)
-      : registry(RegistryOf(nodes, partitions, features)) {
-    for (int i = 0; i < nodes; ++i) Add().features = features;
+  explicit Controlled(int nodes, uint32_t partitions = 16)
+      : registry(RegistryOf(nodes, partitions)) {
+    for (int i = 0; i < nodes; ++i) Add();
     facts.calm = Calm::kSeconds;
     facts.map_is_known = true;
   }
@@ -22,7 +22,6 @@ struct Controlled {
   NodeFacts& Add() {
     NodeFacts& node = facts.nodes.emplace_back();
     node.name = NameOf(static_cast<int>(facts.nodes.size()));
-    node.features = FeatureSet::All();
     node.connected = true;
     return node;
   }
@@ -76,44 +75,42 @@ struct Controlled {
   std::map<uint16_t, uint64_t> large_slots;  // Their further bytes.
 };
 
-constexpr FeatureSet kAfterUpgrade = kDefaultFeatures.Without(kFeaturesOnDemand);
-
-TEST_CASE("versions: each feature is adopted by itself") {
-  Controlled cluster(3, 1, {});
-  cluster.at(1).features = cluster.at(2).features = FeatureSet::All();
-  cluster.at(3).features = {Feature::kCalls};
-  CHECK(cluster.Settle().features == FeatureSet{Feature::kCalls});
-}
-
-TEST_CASE("versions: a rolling upgrade raises the features once the last member has them") {
-  Controlled cluster(3, 1, {});
-  for (NodeFacts& node : cluster.facts.nodes) {
-    CHECK(cluster.Settle().features.empty());
-    CHECK(WhyNotDrain(cluster.registry, cluster.facts, NameOf(2)) ==
-          "Nodes can be drained once all members run a version that knows it");
-    node.features = FeatureSet::All();
-  }
-  CHECK(cluster.Settle().features == kAfterUpgrade);
-  CHECK_FALSE(WhyNotDrain(cluster.registry, cluster.facts, NameOf(2)).has_value());
-  cluster.facts.wanted = {Feature::kStreams, Feature::kSlots};
-  CHECK(cluster.Settle().features == (kAfterUpgrade | cluster.facts.wanted));
-  CHECK(cluster.Resize(Ask::kPartitions, 3) == 3);
-}
-
-TEST_CASE("versions: while a member is away its version is not known, and nothing is raised") {
-  Controlled cluster(4, 1, {});
-  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
-  cluster.at(4).connected = false;
-  CHECK(cluster.Settle().features.empty());
-  cluster.at(4).connected = true;
-  CHECK(cluster.Settle().features == kAfterUpgrade);
-}
-
-TEST_CASE("versions: an older newcomer is not taken in where the features are in use") {
+TEST_CASE("versions: a rolling upgrade raises the version once the last member speaks it") {
   Controlled cluster(3, 1);
-  cluster.Add().features = {};
+  cluster.registry.protocol_version = kProtocolOf040;
+  for (NodeFacts& node : cluster.facts.nodes) node.protocol_version = kProtocolOf040;
+  for (NodeFacts& node : cluster.facts.nodes) {
+    CHECK(cluster.Settle().protocol_version == kProtocolOf040);
+    node.protocol_version = kProtocolVersion + 1;
+  }
+  cluster.at(3).connected = false;  // It may return with the last release.
+  CHECK(cluster.Settle().protocol_version == kProtocolOf040);
+  cluster.at(3).connected = true;
+  CHECK(cluster.Settle().protocol_version == kProtocolVersion);
+  cluster.at(3).connected = false;
+  CHECK(cluster.Settle().protocol_version == kProtocolVersion);
+}
+
+TEST_CASE("versions: missing features are adopted without a member only if no node reaches it") {
+  Controlled cluster(3, 1);
+  cluster.registry.protocol_version = 0;
+  cluster.registry.missing_features = "slots,together";
+  const Registry before = cluster.registry;
+  cluster.at(2).protocol_version = kProtocolOf040;
+  cluster.at(2).zone = "a change that waits too";
+  cluster.at(3).connected = false;
+  cluster.at(1).absent = {NameOf(3)};  // It runs 0.3.0, so only node 2 accepts its links.
+  CHECK(cluster.Settle() == before);
+  cluster.at(2).absent = {NameOf(3)};
+  CHECK(cluster.Settle().protocol_version == kProtocolOf040);
+  CHECK(cluster.registry.missing_features.empty());
+}
+
+TEST_CASE("versions: an older newcomer is not taken in where the members speak a newer version") {
+  Controlled cluster(3, 1);
+  cluster.Add().protocol_version = kProtocolOf040;
   CHECK_FALSE(cluster.Settle().IsMember(NameOf(4)));
-  cluster.at(4).features = FeatureSet::All();
+  cluster.at(4).protocol_version = kProtocolVersion;
   CHECK(cluster.Settle().IsMember(NameOf(4)));
 }
 
@@ -144,7 +141,6 @@ TEST_CASE("sizing: values on disk count for the size of a partition") {
     measure.full_bytes = 1100;
   }
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions > 12);
-  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
   cluster.facts.hides_partitions = true;  // Each node has all keys, so a split gains nothing.
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 1);
 }
@@ -152,7 +148,6 @@ TEST_CASE("sizing: values on disk count for the size of a partition") {
 TEST_CASE("sizing: one Redis with spare nodes splits for its data, evenly, and merges without it") {
   Controlled cluster(3, 1);
   cluster.facts.hides_partitions = true;
-  for (NodeFacts& node : cluster.facts.nodes) node.features = FeatureSet::All();
   cluster.Add();
   CHECK(cluster.Resize(Ask::kAutomatic) == 1);
   cluster.at(1).room = 2 * cluster.bytes_per_slot * discovery::kSlots;
@@ -165,7 +160,7 @@ TEST_CASE("sizing: one Redis with spare nodes splits for its data, evenly, and m
   CHECK(cluster.Settle().map.groups() == 9);
   for (auto& [id, measure] : cluster.facts.measures) measure.underused = true;
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 1);
-  SUBCASE("not beside an older node") { cluster.at(2).features = kAfterUpgrade; }
+  SUBCASE("not while a member is away") { cluster.at(2).connected = false; }
   SUBCASE("not under load, even if a node has left") {
     cluster.registry.sizing.nodes = 10;
     cluster.facts.measures.at(0).underused = false;
@@ -174,15 +169,15 @@ TEST_CASE("sizing: one Redis with spare nodes splits for its data, evenly, and m
   CHECK(ChooseSizing(cluster.registry, cluster.facts).partitions == 9);
 }
 
-TEST_CASE("healing: an upgraded store heals without adopting a feature") {
-  Controlled cluster(4, 4, kAfterUpgrade);
+TEST_CASE("healing: a store rebuilds the replicas of a dead node") {
+  Controlled cluster(4, 4);
   cluster.facts.healing.rebuilds = true;
   cluster.at(4).connected = false;
   for (NodeFacts& node : cluster.facts.nodes) {
     node.absent = {NameOf(4)};
     node.healing.overdue = {IdOf(4)};
   }
-  CHECK(cluster.Settle().features == kAfterUpgrade);
+  cluster.Settle();
   CHECK(cluster.PartitionsOn(4) == 0);
   CHECK(Encode(cluster.registry).find(NameOf(4) + " active") != std::string::npos);
 }
@@ -312,11 +307,8 @@ TEST_CASE("resizing: large partitions on one node move apart, and then stay") {
 
 TEST_CASE("resizing: a registry whose slots have no owner or two is refused") {
   Controlled cluster(1, 1);
-  CHECK(Encode(cluster.registry).starts_with("version=3\n"));
   cluster.Resize(Ask::kPartitions, 2);
-  CHECK(cluster.registry.features.Has(Feature::kTransactions));
   const std::string text = Encode(cluster.registry);
-  CHECK(text.starts_with("version=4\n"));
   const std::pair<std::string, std::string> edits[] = {{" 0-8191\n", " 0-8190\n"},
                                                        {" 0-8191\n", " 0-8192\n"},
                                                        {"sizing=2", "sizing=x"},

@@ -17,11 +17,10 @@ inline std::string NameOf(int node) {
 
 inline raft::NodeId IdOf(int node) { return *NodeIdOf(NameOf(node)); }
 
-inline Registry RegistryOf(int nodes, uint32_t partitions = 16,
-                           FeatureSet features = kDefaultFeatures) {
+inline Registry RegistryOf(int nodes, uint32_t partitions = 16) {
   std::vector<RegistryNode> members;
   for (int i = 1; i <= nodes; ++i) members.push_back({NameOf(i), "", ""});
-  return FirstRegistry(std::string(40, 'c'), members, partitions, 3, features);
+  return FirstRegistry(std::string(40, 'c'), members, partitions, 3);
 }
 
 // The Cluster of node 1. The test speaks for its peers.
@@ -32,7 +31,6 @@ struct LoneNode {
     for (const int peer : {2, 3}) {
       peers[peer].node = NameOf(peer);
       peers[peer].port = 7000;
-      peers[peer].features = FeatureSet::All();
       peers[peer].registry = known ? known->revision : 0;
     }
   }

@@ -8,9 +8,8 @@ namespace {
 
 TEST_CASE("idle: a settled node keeps announcing, and repeats no work for its partitions") {
   constexpr uint32_t kPartitions = 1024;
-  const Registry registry =
-      FirstRegistry(NameOf(9), {{.name = NameOf(1), .stable_name = "", .zone = ""}}, kPartitions, 1,
-                    FeatureSet::All());
+  const Registry registry = FirstRegistry(
+      NameOf(9), {{.name = NameOf(1), .stable_name = "", .zone = ""}}, kPartitions, 1);
   std::optional<std::string> committed = "";
   raft::Index control_index = 1;
   bool disk_works = true;

@@ -15,7 +15,7 @@ Registry Sample() {
     nodes.push_back({NameOf(i), "host " + std::to_string(i) + "=%,\n", i % 2 == 0 ? "zone b" : "",
                      RegistryNode::State::kActive, raft::kNobody});
   }
-  Registry registry = FirstRegistry(std::string(40, 'b'), nodes, 16, 3, FeatureSet::All());
+  Registry registry = FirstRegistry(std::string(40, 'b'), nodes, 16, 3);
   registry.revision = 7;
   const raft::NodeId old = registry.placements[2].replicas[0];
   registry.placements[2].Replace(old, *registry.placements[2].NextReplicaOn(old));
@@ -72,7 +72,7 @@ TEST_CASE("registry: what nobody may act on is refused") {
   CHECK(refused([](Registry& r) { r.placements[2].past[0] = r.placements[2].replicas[0]; }));
 
   std::string text = Encode(Sample());
-  text.replace(text.find("version=3"), 9, "version=1");
+  text.replace(text.find("version=5"), 9, "version=1");
   CHECK_FALSE(DecodeRegistry(text).has_value());
   CHECK(WhyNotARegistry(text).find("version 1") != std::string::npos);
 }

@@ -36,12 +36,7 @@ class RecordedEffects : public EffectLog {
   void Log(int database, std::span<const std::string_view> command) override {
     effects_.push_back({database, Words(command.begin(), command.end())});
   }
-  FeatureSet features() const override { return adopted; }
-  void WantFeature(Feature feature) override { wanted = wanted | FeatureSet{feature}; }
   std::vector<Effect> Take() { return std::exchange(effects_, {}); }
-
-  FeatureSet adopted = FeatureSet::All();
-  FeatureSet wanted;
 
  private:
   const Words* running_ = nullptr;

@@ -283,18 +283,5 @@ TEST_CASE("leases: bad input is refused and changes nothing") {
   }
 }
 
-TEST_CASE("leases: nothing is logged before the cluster has adopted the feature") {
-  Replica leader(1);
-  leader.log.adopted = {};
-  leader.Lead({"set", "k", "v"});
-  leader.log.Take();
-  const Words calls[] = {
-      {"cache.get", "none"}, {"cache.set", "k", "w", "tags", "1", "t"}, {"cache.tag", "k", "t"}};
-  for (const Words& words : calls) CHECK(leader.Lead(words).starts_with("-TRYAGAIN"));
-  leader.Lead({"cache.sweep", base::EncodeFields(commands::SweepRequest{"t", 0, 9})});
-  CHECK(leader.log.Take().empty());
-  CHECK(leader.log.wanted == FeatureSet{Feature::kCache});
-}
-
 }  // namespace
 }  // namespace server

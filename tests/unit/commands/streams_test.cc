@@ -290,23 +290,6 @@ TEST_CASE_FIXTURE(StreamReplicas, "streams: producers are copied, dumped and res
     CHECK(Say("xadd " + key + " idmpauto p * f v") == id);
     CHECK(Producers(follower, key) == Producers(leader, key));
   }
-
-  leader.log.adopted = {};
-  leader.Lead({"restore", "older", "0", payload});
-  CHECK(leader.log.Take().size() == 1);
-  CHECK(leader.Lead({"dump", "older"}).find("\r\n\x13") != std::string::npos);
-  CHECK(leader.log.wanted.empty());
-}
-
-TEST_CASE_FIXTURE(StreamReplicas, "streams: producers wait until the cluster has adopted them") {
-  leader.log.adopted = {};
-  Say("xadd s 1 f v");
-  for (const char* line :
-       {"xadd s idmp p i * f v", "xcfgset s idmp-maxsize 5", "xidmprecord s p i 1"}) {
-    CHECK(Say(line).starts_with("-TRYAGAIN"));
-    CHECK(effects.empty());
-  }
-  CHECK(leader.log.wanted == FeatureSet{Feature::kStreams});
 }
 
 }  // namespace

@@ -175,19 +175,6 @@ TEST_CASE("every family: commands refuse a key of another type, and leave it alo
   });
 }
 
-TEST_CASE("every family: no value is stored before the cluster has adopted the feature") {
-  AtEachStage([](Replica& leader, const Sample& sample, int round) {
-    if (round > 1) return;
-    Replica old(2);
-    old.log.adopted = {};
-    CHECK(old.Lead(sample.First()).starts_with("-TRYAGAIN"));
-    CHECK(old.Lead({"restore", "k", "0", PayloadOf(leader)}).starts_with("-TRYAGAIN"));
-    for (const Words& words : sample.Round(round)) (void)old.Lead(words);
-    CHECK(old.keyspace.size() == 0);
-    CHECK(old.log.wanted.Has(FamilyOf(ItemOf(leader).family().type()).feature));
-  });
-}
-
 using Kind = storage::FamilyView::Kind;
 
 Words PiecesOf(const storage::FamilyValue& value, Kind kind) {

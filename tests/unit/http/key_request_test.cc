@@ -65,7 +65,7 @@ TEST_CASE("http data: only cache options lead to commands that version 0.1 does 
   CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}", {{"cache-control", "max-age=5"}})) ==
         Words{"http.put", "a}", "a}", "v", "", "5000", "", ""});
   CHECK(CommandOf(At(Method::kGet, "/v1/keys/a}", {{"cache-control", "no-cache"}})) ==
-        Words{"http.get", "a}", "a}", "262144", "", ""});
+        Words{"http.get", "a}", "a}", "262144", "", "", "tags"});
   CHECK(CommandOf(At(Method::kPut, "/v1/keys/a}",
                      {{"cache-control", "public, Max-Age=5"},
                       {"cache-control", "stale-while-revalidate=\"7\""},
@@ -143,11 +143,12 @@ TEST_CASE("http data: requests become commands") {
   REQUIRE(get);
   const std::string key("a\0/b", 4);
   CHECK(CommandFor(*get, "") == std::vector<std::string>{"http.get", key, NoteOf(key),
-                                                         std::to_string(kValueAtOnceBytes), "",
-                                                         ""});
+                                                         std::to_string(kValueAtOnceBytes), "", "",
+                                                         "tags"});
   const auto head =
       ParseKeyRequest(At(Method::kHead, "/v1/keys/a}", {{"if-none-match", "W/\"" + kTag + "\""}}));
-  CHECK(CommandFor(*head, "") == std::vector<std::string>{"http.get", "a}", "a}", "0", "", kTag});
+  CHECK(CommandFor(*head, "") ==
+        std::vector<std::string>{"http.get", "a}", "a}", "0", "", kTag, "tags"});
   const auto put = ParseKeyRequest(
       At(Method::kPut, "/v1/keys/k",
          {{"content-type", "text/html; charset=utf-8"}, {"x-ttl", "9"}, {"if-none-match", "*"}},
@@ -296,7 +297,7 @@ TEST_CASE("http data: a large value is left out at first, and asked for as a who
   CHECK(BytesLeftOut(get, Error("ERR x")) == 0);
   get.whole = true;
   CHECK(BytesLeftOut(get, large) == 0);
-  CHECK(CommandFor(get, "") == std::vector<std::string>{"http.get", "k", "n", "1", "", ""});
+  CHECK(CommandFor(get, "") == std::vector<std::string>{"http.get", "k", "n", "1", "", "", "tags"});
 }
 
 TEST_CASE("http data: errors keep their meaning: not done, not known, not allowed") {

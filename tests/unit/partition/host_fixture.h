@@ -33,7 +33,9 @@ struct QuietOwner final : PartitionHost::Owner {
   void OnConcluded(PartitionHost&, const raft::Position& last) override { concluded = last; }
   scripting::Engine* scripts() override { return engine; }
   uint64_t RoomOnReplicas(uint32_t, uint64_t) override { return room; }
-  FeatureSet features() const override { return adopted; }
+  RedisReplicas FindRedisReplicas() override {
+    return has_redis_replicas ? RedisReplicas::kSome : RedisReplicas::kNone;
+  }
 
   std::vector<std::pair<raft::Index, GateFailure>> failures;
   std::vector<uint64_t> ready;
@@ -43,7 +45,7 @@ struct QuietOwner final : PartitionHost::Owner {
   std::string errors;
   size_t active = 0;
   uint64_t room = UINT64_MAX;
-  FeatureSet adopted = FeatureSet::All();
+  bool has_redis_replicas = false;
   scripting::Engine* engine = nullptr;
 };
 

@@ -70,13 +70,10 @@ TEST_CASE("slot copier: the target ends with the source's keys, whatever is writ
   for (uint64_t attempt = 1; attempt <= 40; ++attempt) {
     const SlotChunk begin{.attempt = attempt, .replaces = attempt - 1};
     for (int i = 0; i < 100 && target.Receive(begin) != ChunkResult::kStored; ++i) continue;
-    source.owner.adopted =
-        attempt % 4 == 0 ? FeatureSet::All().Without({Feature::kPieces}) : FeatureSet::All();
     SlotCopier copier(source.host->partition(), {target.slots},
                       {.slice_bytes = 64,
                        .large_bytes = generator.Below(60),
-                       .piece_bytes_min = generator.Below(150),
-                       .adoption_ms = 0});
+                       .piece_bytes_min = generator.Below(150)});
     for (uint64_t number = 1; number < 50 || !copier.has_walked() || copier.backlog() > 0;
          ++number) {
       for (size_t i = number < 50 ? generator.Below(4) : 0; i > 0; --i) write();

@@ -161,11 +161,12 @@ TEST_CASE("checkpoint store: the ledger lies between low and high databases, and
 TEST_CASE("checkpoint store: a value that is too large to be stored whole is refused at once") {
   const TemporaryDirectory directory;
   const auto store = Open(directory.path());
-  store->set_allows_chunks(false);
   auto writer = *store->NewWriter(0, Kind::kFull);
+  // Only one of the keys with a hash gets chunks.
+  REQUIRE(writer->Put({.hash = 1, .key = "a", .value = std::string(2 << 20, 'v')}));
   const size_t size = (size_t{3} << 30) + 1;
   const std::unique_ptr<char[]> untouched(new char[size]);  // Untouched pages use no memory.
-  const auto status = writer->Put({.hash = 1, .key = "a", .value = {untouched.get(), size}});
+  const auto status = writer->Put({.hash = 1, .key = "b", .value = {untouched.get(), size}});
   REQUIRE_FALSE(status);
   CHECK(status.error().code == Code::kInvalid);
   CHECK_FALSE(writer->Finish(InfoAt(1)));

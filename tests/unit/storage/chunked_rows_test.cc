@@ -125,7 +125,6 @@ TEST_CASE("chunks: random checkpoints, failures and restarts match a model, and 
   Rows model;
   for (int round = 0; round < 60; ++round) {
     CAPTURE(round);
-    store->set_allows_chunks(round % 7 != 6);
     const Kind kind = random() % 15 == 0 ? Kind::kFull : Kind::kIncremental;
     std::set<int> cleared;
     for (const int database : {0, 1, 200}) {

@@ -225,7 +225,7 @@ struct Played {
     }));
   }
 
-  struct Services : UpgradedServices {
+  struct Services : CommandServices {
     scripting::Engine* scripts() override { return &engine; }
     scripting::Library library;
     scripting::FunctionStore functions;

@@ -27,10 +27,4 @@ inline PartitionCall CallWith(const std::vector<std::string>& commands) {
   return call;
 }
 
-// Transactions commit in two rounds, until the test adopts the feature.
-struct UpgradedServices : CommandServices {
-  FeatureSet features() const override { return adopted; }
-  FeatureSet adopted = FeatureSet::All().Without({Feature::kCommits});
-};
-
 }  // namespace server

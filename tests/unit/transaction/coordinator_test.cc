@@ -48,7 +48,7 @@ struct Coordinated {
     for (const Sent kind : {Sent::kLock, Sent::kLock, Sent::kPrepare}) Grant(kind);
   }
   void LockForOneRound() {
-    services.adopted = FeatureSet::All();
+    allows_one_round = true;
     Grant(Sent::kLock);
     Grant(Sent::kLock);
   }
@@ -60,19 +60,23 @@ struct Coordinated {
 
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
-  UpgradedServices services;
+  CommandServices services;
   std::deque<Deferred> steps;
   std::vector<std::string> answers;
   HeldBatches batches;
   bool may_restart_empty = false;
-  Coordinator coordinator{1,
-                          {.time = time,
-                           .map = map,
-                           .services = services,
-                           .submit = [this](uint32_t, Deferred step) { steps.push_back(step); },
-                           .batches = batches,
-                           .workspace = {.memory = base::kUnlimitedMemory},
-                           .may_restart_empty = [this](uint32_t) { return may_restart_empty; }}};
+  // Otherwise partition 1 may restart empty, so transactions commit in two rounds.
+  bool allows_one_round = false;
+  Coordinator coordinator{
+      1,
+      {.time = time,
+       .map = map,
+       .services = services,
+       .submit = [this](uint32_t, Deferred step) { steps.push_back(step); },
+       .batches = batches,
+       .workspace = {.memory = base::kUnlimitedMemory},
+       .may_restart_empty =
+           [this](uint32_t id) { return may_restart_empty || (id == 1 && !allows_one_round); }}};
 };
 
 const StepReply kGone = {.status = StepReply::Status::kAborted};
@@ -191,7 +195,7 @@ TEST_CASE("one round: a silent participant does not keep the others' keys locked
 
 TEST_CASE("one round: a withdrawal that has found the locks is certain at any age") {
   Coordinated run("mset a 1 b 2");
-  run.services.adopted = FeatureSet::All();
+  run.allows_one_round = true;
   run.Grant(Sent::kLock, {.ticket = 7});
   run.Grant(Sent::kLock);
   run.Grant(Sent::kCommitIf);

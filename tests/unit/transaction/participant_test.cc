@@ -416,10 +416,10 @@ TEST_CASE("ledger: prepared values are logged once, and a follower still gets th
                                Stored("rpush list " + second + " small " + second),
                                Stored("set " + long_key + " 1")},
                   .effects = {Stored("hset hash field " + first)}};
-  for (const bool has_feature : {true, false}) {
-    CAPTURE(has_feature);
+  for (const bool has_redis_replicas : {false, true}) {
+    CAPTURE(has_redis_replicas);
     Leader leader;
-    if (!has_feature) leader.owner.adopted = FeatureSet::All().Without({Feature::kCommits});
+    leader.owner.has_redis_replicas = has_redis_replicas;  // Their stream needs whole effects.
     leader.Acknowledge(3);
     REQUIRE(leader
                 .Ask({.kind = Step::kPrepare,
@@ -437,7 +437,7 @@ TEST_CASE("ledger: prepared values are logged once, and a follower still gets th
       follower.From(2, append);
       if (!append.entries.empty()) finish_bytes = append.entries.back().payload_bytes();
     }
-    CHECK(finish_bytes / first.size() == (has_feature ? 1 : 5));
+    CHECK(finish_bytes / first.size() == (has_redis_replicas ? 5 : 1));
     CHECK(follower.owner.errors == "");
     CHECK(storage::Digest(follower.host->keyspace()) == storage::Digest(leader.keyspace()));
   }

@@ -115,20 +115,23 @@ struct Served {
 
   IterationTime time{1'700'000'000'000, 1000};
   discovery::PartitionMap map{2};
-  UpgradedServices services;
+  CommandServices services;
+  // Otherwise partition 1 may restart empty, so transactions commit in two rounds.
+  bool allows_one_round = false;
   uint32_t term = 1;
   HeldBatches batches;
   base::Lifetime lifetime;
   std::deque<Deferred> calls[2];
   std::deque<Client> clients;
-  Coordinator coordinator{1,
-                          {time,
-                           map,
-                           services,
-                           [this](uint32_t to, Deferred call) { calls[to].push_back(call); },
-                           batches,
-                           /*shard=*/0,
-                           {.memory = base::kUnlimitedMemory}}};
+  Coordinator coordinator{
+      1,
+      {.time = time,
+       .map = map,
+       .services = services,
+       .submit = [this](uint32_t to, Deferred call) { calls[to].push_back(call); },
+       .batches = batches,
+       .workspace = {.memory = base::kUnlimitedMemory},
+       .may_restart_empty = [this](uint32_t id) { return id == 1 && !allows_one_round; }}};
 };
 
 BatchResult ValueOf(std::string_view reply, uint32_t age_ms = kOldMs) {
@@ -408,7 +411,7 @@ TEST_CASE("runs: a silent partition does not hold up the clients that do not use
 
 TEST_CASE("runs: a commit in one round is withdrawn before a silent partition is left behind") {
   Served served;
-  served.services.adopted = FeatureSet::All();
+  served.allows_one_round = true;
   const auto& stuck = served.Start({"incr a", "incr b"});
   const auto& bystander = served.Start({"incr c", "incr c"}, Order::kAtomic);
   served.Grant(0, Expected::kLock);

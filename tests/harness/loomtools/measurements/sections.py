@@ -90,9 +90,7 @@ SECTIONS = (
     Section("one-redis", 135, f"tools/bench one-address --rounds 3 --scale 0.125 {PEERS} --variant='--partitions auto' "
             "--only 'limiter.*|brpop.*|scan.* 2,000 keys|pipelined get|[gs]et.*'", runs=1),
     Section("sharded", 100, f"tools/bench cluster-client --rounds 5 --scale 0.25 {PEERS} {AS_IN_CONTAINERS}", runs=1),
-    Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS} "
-            "--variant='--cluster-features on-demand'",
-            needs=(sandbox.why_not,)),
+    Section("zones", 50, f"tools/bench zones --rounds 1 --scale 0.25 {PEERS}", needs=(sandbox.why_not,)),
     Section("copies", 190, "tools/bench tiering --only 'copies|failover' --data-mb 400 --seconds 12",
             "--data-mb 20 --seconds 4 --scale 0.02", (_control_groups,)),
     Section("search", 30, f"tests/run measure search {SERVER} --no-vectors --count 100000",

@@ -106,8 +106,7 @@ def one_redis(result: Result) -> Rows:
 
 
 def zones(result: Result) -> Rows:
-    systems = {"one partition": f"{OURS}, default", "16 partitions": "--cluster-features on-demand",
-               "16 with `commits`": OURS, REDIS: REDIS, VALKEY: VALKEY}
+    systems = {"one partition": f"{OURS}, default", "16 partitions": OURS, REDIS: REDIS, VALKEY: VALKEY}
     return [["request", *systems],
             *([request, *(f"{show(lines[name]['mean ms'])} / {show(lines[name]['bytes between zones'])}"
                           for name in systems.values())]
