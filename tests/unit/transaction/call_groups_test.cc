@@ -237,14 +237,16 @@ struct Played {
   std::vector<Deferred> unanswered;  // They keep their transactions alive.
   std::deque<Outcome> answers;
   HeldBatches batches;
-  Coordinator coordinator{1,
-                          {time,
-                           map,
-                           services,
-                           [this](uint32_t to, Deferred step) { steps.emplace_back(to, step); },
-                           batches,
-                           /*shard=*/0,
-                           {.memory = base::kUnlimitedMemory}}};
+  // Partition 1 may restart empty, so transactions commit in two rounds.
+  Coordinator coordinator{
+      1,
+      {.time = time,
+       .map = map,
+       .services = services,
+       .submit = [this](uint32_t to, Deferred step) { steps.emplace_back(to, step); },
+       .batches = batches,
+       .workspace = {.memory = base::kUnlimitedMemory},
+       .may_restart_empty = [](uint32_t id) { return id == 1; }}};
 };
 
 TEST_CASE("groups: a partition in trouble holds up only the calls that use it") {
