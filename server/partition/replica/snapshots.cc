@@ -189,9 +189,6 @@ void Snapshots::OnReply(raft::NodeId from, const raft::SnapshotReply& reply) {
 void Snapshots::OnFollowerShort(raft::NodeId follower, uint64_t free_bytes) {
   constexpr uint64_t kRetryMs = 10'000;
   status_.shortage().OnFollowerShort(follower);
-  // A follower of 0.4.0 sends this to have its unreadable values replaced. A snapshot could replace
-  // intact values with lost ones, and the follower asks for each value anyway.
-  if (free_bytes == UINT64_MAX) return;
   if (saver_ == nullptr || sender_ || !state_.serving() || !MayNeedSnapshot(follower)) return;
   const bool has_just_sent = delivered_ms_ != 0 && state_.monotonic_ms() < delivered_ms_ + kRetryMs;
   const storage::Keyspace& keyspace = state_.keyspace();

@@ -177,6 +177,6 @@ class Chain(ThreeNodes):
 
 if __name__ == "__main__":
     if not RELEASED:
-        print("skipped: export RELEASED_SERVER=$(tests/run build-released)")
+        print("skipped: export RELEASED_SERVER=$(tests/run install released)")
         sys.exit(SKIPPED)
     main()

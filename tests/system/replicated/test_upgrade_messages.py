@@ -94,6 +94,6 @@ class Messages(unittest.TestCase):
 
 if __name__ == "__main__":
     if not RELEASED:
-        print("skipped: export RELEASED_SERVER=$(tests/run build-released)")
+        print("skipped: export RELEASED_SERVER=$(tests/run install released)")
         sys.exit(SKIPPED)
     main()
