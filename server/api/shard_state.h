@@ -20,7 +20,6 @@
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
-#include "server/call/features.h"
 #include "server/partition/execution/iteration_time.h"
 #include "server/platform/acl/users.h"
 #include "server/scripting/run.h"

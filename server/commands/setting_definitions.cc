@@ -23,11 +23,12 @@ bool Says(const DefinitionSet& definitions, const std::string& name, std::string
 SharedValues SharedValuesIn(const DefinitionSet& definitions) {
   SharedValues values;
   for (const std::string& name : definitions.NamesWith(kSettingDefinitions)) {
-    if (name.ends_with("/cluster-features")) continue;  // Releases up to 0.4.0 have stored it.
+    const std::string setting = name.substr(kSettingDefinitions.size());
+    // An earlier release may have stored a setting that has been removed since.
+    if (const Setting* row = FindSetting(setting); row != nullptr && row->is_refused()) continue;
     const Definition& stored = *definitions.Find(name);
     const auto words = resp::SplitArgs(stored.bytes);
-    if (words && !words->empty())
-      values[name.substr(kSettingDefinitions.size())] = {words->front(), stored.revision};
+    if (words && !words->empty()) values[setting] = {words->front(), stored.revision};
   }
   return values;
 }

@@ -9,6 +9,10 @@ namespace server::setting_rows {
 
 std::vector<Setting> RemovedRows() {
   return {
+      {"cluster-features", When::kAtStart, "",
+       RefusedKind{"remove it, since every cluster now has all features"}},
+      {"cluster-require-proof", When::kAtStart, "",
+       RefusedKind{"remove it, since a cluster with a password or secret always requires proofs"}},
       {"cluster-forward", When::kAtStart, "",
        RefusedKind{"remove it, and unless the view is one-redis, set 'cluster-view forwarding' for "
                    "yes, or 'cluster-view redis-cluster' for no"}},

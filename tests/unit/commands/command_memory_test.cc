@@ -146,7 +146,8 @@ TEST_CASE("command memory: a hash works while many of its fields wait for their 
              {{"hdel", "h", "979996", "979996"}, ":0\r\n"},
              {{"hpersist", "h", "fields", "1", "979995"}, "*1\r\n:-2\r\n"},
              {{"hlen", "h"}, ":3\r\n"}}) {
-      CAPTURE(words[0]);
+      const std::string name = words[0];
+      CAPTURE(name);
       CHECK(node.Lead(words) == reply);
       follower.Apply(node.log.Take());
     }

@@ -144,7 +144,9 @@ class Model {
          any_word([=](const std::string& text) { return text.ends_with("1" + digit); })},
         {"\"w1 " + word + "\"",
          [=](const Row& row) {
-           return !std::ranges::search(row.body, Words{"w1", word}).empty();
+           const Words phrase{"w1", word};
+           return std::search(row.body.begin(), row.body.end(), phrase.begin(), phrase.end()) !=
+                  row.body.end();
          }},
         {"@v:[VECTOR_RANGE 200000 $v]",
          [this](const Row& row) { return SquaredDistance(row.point, center) <= 200000; }},

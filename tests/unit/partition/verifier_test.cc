@@ -14,6 +14,7 @@ namespace {
 
 using server::DigestMarker;
 using server::DigestReport;
+using server::Verification;
 using server::Verifier;
 using sim::PartitionCluster;
 using sim::PartitionNode;

@@ -8,6 +8,7 @@
 
 #include "server/call/call.h"
 #include "server/call/command.h"
+#include "server/platform/config/settings.h"
 
 namespace server {
 namespace {
