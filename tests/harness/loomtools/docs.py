@@ -9,7 +9,7 @@ PROGRAM_OPTIONS = {"help", "version", "check-config"}
 NOT_SETTINGS = re.compile(r"seed-\d+|failpoints|binary|released")  # Other LOOMCACHE_ variables.
 # Only the changelog has these, with the step to take.
 REMOVED = {"pod-labels-master", "cluster-forward", "cluster-standalone", "cluster-require-proof", "cluster-features",
-           *(f"k8s/overlays/{name}" for name in ("cache", "dev", "growing", "replicated"))}
+           "unused-features", *(f"k8s/overlays/{name}" for name in ("cache", "dev", "growing", "replicated"))}
 INSTALLED = re.compile(r"tools/(admin|cluster|copy-from-redis|inspect)(?![\w/-])")  # As loomcache-NAME.
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 

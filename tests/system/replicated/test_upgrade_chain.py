@@ -85,7 +85,7 @@ class Chain(ThreeNodes):
         cluster = Deployment(RELEASED, ARGUMENTS, view="forwarding", partitions=PARTITIONS, serves=["http"],
                              until="healed")
         with tarfile.open(ARCHIVE) as archive:
-            self.shape = json.load(archive.extractfile("./shapes.json"))["cluster"]
+            self.shape = json.loads(archive.extractfile("./shapes.json").read())["cluster"]
             for member in archive:
                 if member.name.startswith("./cluster/"):
                     member.name = member.name.removeprefix("./cluster/")
