@@ -20,7 +20,7 @@ struct JoinTerms {
   SettingValues settings;  // Of kAgreedSettings.
   std::string key;  // The secret that links prove. Empty while the cluster requires no proof.
   bool has_grown = false;  // From a single server. No password admits a node to such a cluster.
-  // Only a cluster that has grown under 0.4.0 or earlier has this. If that was 0.2.0, its stored
+  // Only a cluster that has grown under 0.4.0 or earlier has this. If it gave no proofs, its
   // data holds no other secret that all members share.
   std::string first_key;
   std::string profile;        // It sets defaults, so a node must be given the same one.

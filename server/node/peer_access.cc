@@ -72,7 +72,9 @@ void PeerAccess::Start(const JoinTerms& terms, bool has_cluster, const std::stri
   // Pods that find each other through DNS prove the password, however their cluster began.
   if (settings_.discovery != DiscoveryKind::kDns) terms_ = terms;
   key_ = terms.key;
-  starts_protected_ = !key_.empty() || (!has_cluster && !terms_.has_grown);
+  // If an earlier release has grown the cluster, its other members may know only the first key.
+  const bool all_know_key = !key_.empty() && (!has_cluster || terms_.first_key.empty());
+  starts_protected_ = all_know_key || (!has_cluster && !terms_.has_grown);
   Refresh();
   for (const auto& shard : shards_) shard->peers().SetCredentials(credentials_);
 }
@@ -124,7 +126,7 @@ bool PeerAccess::Refresh() {
              (!settings_.requirepass.empty() && NeedsPassword(*inputs_.users));
   if (!key_.empty() && !has_only_secrets) next.secrets.insert(next.secrets.begin(), key_);
   // Earlier releases have sent the first key in the clear, so it serves only to agree on a new one.
-  if (!terms_.first_key.empty() && terms_.key.empty() && !protected_ && !has_only_secrets)
+  if (!terms_.first_key.empty() && !starts_protected_ && !protected_ && !has_only_secrets)
     next.secrets.push_back(terms_.first_key);
   if (next.secrets.size() > kPeerSecretsMax) next.secrets.resize(kPeerSecretsMax);
   // A node that has just started does not apply the users in its definitions yet.
@@ -223,7 +225,7 @@ JoinTerms PeerAccess::KeysForNewNode() const {
   JoinTerms terms;
   terms.has_grown = terms_.has_grown;
   terms.first_key = terms_.first_key;
-  if (credentials_.required) terms.key = key_;
+  if (credentials_.required && (protected_ || starts_protected_)) terms.key = key_;
   return terms;
 }
 

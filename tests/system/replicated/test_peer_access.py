@@ -204,8 +204,8 @@ class PeerAccess(unittest.TestCase):
     def test_a_cluster_with_a_secret_upgrades(self) -> None:
         self.roll(*LOCKED, "--cluster-secret", "the-first-long-secret")
 
-    def grow_without_a_key(self) -> None:
-        """Leaves the stopped nodes of a cluster that has grown as under 0.2.0, which had only the first key."""
+    def grow_without_proofs(self) -> server.Server:
+        """Leaves the stopped nodes of a cluster whose second node knows only the first key. Returns the first node."""
         unproven = (*LOCKED, "--cluster-require-proof", "no")
         first = self.nodes.make(0, *unproven, "--cluster-allow-join", "yes", program=RELEASED).start()
         second = self.nodes.make(1, *unproven, "--cluster-join", f"127.0.0.1:{first.port}", program=RELEASED).start()
@@ -213,12 +213,24 @@ class PeerAccess(unittest.TestCase):
         call(first, "SET", "kept", "value")
         first.stop()
         second.stop()
-        joined = pathlib.Path(first.directory, "joined")
+        return first
+
+    def grow_without_a_key(self) -> None:
+        """As under 0.2.0, which had only the first key."""
+        joined = pathlib.Path(self.grow_without_proofs().directory, "joined")
         joined.write_text(re.sub(r"proof-key=\w+\n", "", joined.read_text()))
 
     @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
     def test_the_data_of_a_cluster_without_a_key_opens(self) -> None:
         self.grow_without_a_key()
+        self.assert_opens_protected()
+
+    @unittest.skipUnless(RELEASED, "needs RELEASED_SERVER")
+    def test_the_data_of_a_cluster_that_grew_without_proofs_opens(self) -> None:
+        self.grow_without_proofs()
+        self.assert_opens_protected()
+
+    def assert_opens_protected(self) -> None:
         self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
         self.assert_refused(*LOCKED)
         second = self.nodes.joiner(1, *LOCKED).start()
