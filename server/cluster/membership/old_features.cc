@@ -43,8 +43,14 @@ std::string EncodeFeaturesWithout(std::string_view missing) {
 }
 
 // 0.4.0 cannot be asked to adopt `transactions` for one partition. It does so at the first split.
+// Hardly any cluster has `unreadable`, which only keeps out 0.3.0, as `together` does too.
 bool HasAllUsefulFeatures(std::string_view missing, size_t partitions) {
-  return missing.empty() || (missing == "transactions" && partitions == 1);
+  bool has_all = true;
+  ForEachPart(missing, ',', [&](std::string_view name) {
+    const bool is_useless = name == "unreadable" || (name == "transactions" && partitions == 1);
+    has_all = has_all && is_useless;
+  });
+  return missing.empty() || has_all;
 }
 
 // In 0.4.0, a node that wants `healing` also votes for heal-with-misses. So a store must ask only

@@ -113,8 +113,7 @@ class Chain(ThreeNodes):
         first, second, third = cluster.servers
         with self.load(cluster) as writers:
             self.upgrade(cluster, first)
-            self.assertEqual(stored_features(first), FEATURES)
-            self.eventually(lambda: [stored_features(second), stored_features(third)], [FEATURES] * 2)
+            self.eventually(lambda: [stored_features(node) for node in cluster.servers], [FEATURES] * 3)
             self.assertEqual(pipeline(self.connect(first), *(f"FT.SUGADD texts:{n} a 1" for n in range(8))), [1] * 8)
             writers.wait_for_more()
             self.upgrade(cluster, second)
@@ -137,6 +136,15 @@ class Chain(ThreeNodes):
         first.start().may_fail = True
         self.eventually(first.is_running, False)
         self.assertIn("its cluster document is of version 5", first.log())
+
+    def test_a_node_serves_in_a_cluster_of_the_last_release_although_a_member_is_down(self) -> None:
+        cluster = self.enterContext(
+            Deployment(RELEASED, ARGUMENTS, view="forwarding", partitions=PARTITIONS, serves=["http"]))
+        first, _, away = cluster.servers
+        away.stop()
+        restart(first, sys.argv[1])
+        self.eventually(lambda: first.answers("SET", "key", "value") is not None, True)
+        self.assertNotIn("serves no clients until", first.log())
 
     def test_a_cluster_that_0_2_0_formed_rolls_whatever_cluster_features_says(self) -> None:
         cluster = self.formed_by_0_2_0()
