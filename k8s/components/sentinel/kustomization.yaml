@@ -1,4 +1,4 @@
-# For the overlay `one-redis`: clients can ask the Sentinel at loomcache:26379 for the master "mymaster".
+# For the view `one-redis`: clients can ask the Sentinel at loomcache:26379 for the master "mymaster".
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

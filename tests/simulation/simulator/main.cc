@@ -137,11 +137,10 @@ int RunSeeds(const Options& options) {
   fmt::print("seeds          {} in {} s of a core\nviolations     {}\n", begun,
              used.ru_utime.tv_sec + used.ru_stime.tv_sec, failed.size());
   for (const uint64_t seed : failed) fmt::print("  seed {}\n", seed);
-  if (!failed.empty()) return 1;
   // Faults may keep a few seeds from moving any slot.
   if (total.sums["runs with: moves"] > 10 && total.sums["moves: decided"] == 0)
     return Refuse("no slot has moved");
-  return 0;
+  return failed.empty() ? 0 : 1;
 }
 
 }  // namespace

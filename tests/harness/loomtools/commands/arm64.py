@@ -26,7 +26,7 @@ dpkg --add-architecture arm64
 apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     g++-aarch64-linux-gnu cmake ninja-build pkgconf:arm64 qemu-user python3 iproute2 \
-    $(tools/setup --run --print | grep -E '^lib|-dev$' | sed -E '/libjs|doctest|expected/!s/$/:arm64/')
+    $(tools/setup --run --print | grep -E '^lib|-dev$' | sed -E '/libjs|doctest|expected|cli11|nlohmann/!s/$/:arm64/')
 """
 # -Og halves the time of the build. It cannot inline what xxHash demands.
 CONFIGURE = """

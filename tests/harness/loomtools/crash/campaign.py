@@ -7,6 +7,7 @@ import re
 import time
 
 from .. import resp
+from ..campaign import shapes
 from ..campaign.run import Run
 from ..crash_client import CrashClient
 from . import cluster, faults, locks, moves, ordinary, report, sandbox
@@ -178,13 +179,24 @@ def upgrade_steps(run: Run) -> list[faults.Fault]:
     return steps[:-1] if run.shape.upgrade and not run.options.faults else []
 
 
+def order_of_faults(seed: int) -> list[str]:
+    """The runs of a night share one order and begin at different places in it, so that they meet all faults."""
+    number, index = divmod(seed, shapes.NIGHT_RUNS)
+    names = list(faults.BY_NAME)
+    random.Random(number).shuffle(names)
+    has_faults = [shape.check == "faults" for shape in shapes.night(number)]
+    start = len(names) * sum(has_faults[:index]) // sum(has_faults)
+    return names[start:] + names[:start]
+
+
 def schedule(run, chosen, choice):
     """Yields the faults of each round forever. Every fault comes once before any comes twice."""
     yield from ((fault, None) for fault in upgrade_steps(run))
     while True:
         batch = list(chosen)
         if not run.options.faults:
-            choice.shuffle(batch)
+            order = order_of_faults(run.seed)
+            batch.sort(key=lambda fault: order.index(fault.name))
             # Few shapes allow these, so a short run must not miss them.
             batch.sort(key=lambda fault: not fault.needs & {"transactions", "moves"})
         for fault in batch:

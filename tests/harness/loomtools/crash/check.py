@@ -62,4 +62,5 @@ def check(run: Run) -> int:
         return 1
     if not options.keep:
         shutil.rmtree(directory, ignore_errors=True)
-    return SKIPPED if options.faults and len(chosen) < len(names) else 0
+    lacks_faults = len(chosen) < len(names) if options.faults else not sandbox.is_inside()
+    return SKIPPED if lacks_faults else 0
