@@ -65,7 +65,8 @@ Result<Field> Session::Refresh(bool with_partitions) {
     const auto& [kind, message] = reply.error();
     if (message.starts_with("unknown command")) {
       return Fail(
-          "This server lacks the command OVERVIEW. Give the address of a node that runs "
+          "This server lacks the command OVERVIEW, so it is Redis or another server. Give the "
+          "address of a node that runs "
           "LoomCache.");
     }
     const bool is_passing = kind == Failure::Kind::kTimeout || message.starts_with("LOADING");
