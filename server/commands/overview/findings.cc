@@ -385,6 +385,11 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
 }  // namespace
 
 std::vector<Finding> FindingsOf(const Status& status) {
+  if (status.awaits_features) {
+    return {{"not-formed", Severity::kCritical,
+             "This node serves no clients until its cluster has adopted all features of 0.4.0.",
+             "Start the missing members, or remove them through a node of 0.4.0."}};
+  }
   if (!status.formed) {
     return {{"not-formed", Severity::kCritical, "This node belongs to no cluster yet.",
              "Start the other nodes, and read in this node's log what it waits for."}};

@@ -52,6 +52,7 @@ struct Status {
   uint64_t now_ms = 0;
   bool clustered = false;
   bool formed = true;
+  bool awaits_features = false;  // Its cluster lacks some of release 0.4.0.
   bool has_majority = true;
   bool is_cache = false;
   ClusterFacts cluster;

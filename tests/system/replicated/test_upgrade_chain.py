@@ -163,7 +163,8 @@ class Chain(ThreeNodes):
             self.assertIn("serves no clients until its cluster has adopted pieces,", first.log())
             # The node adopts the features itself if it happens to lead the control group.
             serves = first.answers("SET", "key", "value") is not None or first.passes_readiness()
-            self.assertTrue(not serves or stored_features(first) == FEATURES)
+            explains = "until its cluster has adopted" in str(first.call("OVERVIEW", "STATUS"))
+            self.assertTrue(explains and not serves or stored_features(first) == FEATURES)
             restart(second, sys.argv[1])
             self.wait_for_version([first, second], 1)
             writers.wait_for_more()
