@@ -46,8 +46,8 @@ std::string EncodeFeaturesWithout(std::string_view missing) {
 // Hardly any cluster has `unreadable`, which only keeps out 0.3.0, as `together` does too.
 bool HasAllUsefulFeatures(std::string_view missing, size_t partitions) {
   bool has_all = true;
-  ForEachPart(missing, ',', [&](std::string_view name) {
-    const bool is_useless = name == "unreadable" || (name == "transactions" && partitions == 1);
+  ForEachPart(missing, ',', [&](std::string_view each) {
+    const bool is_useless = each == "unreadable" || (each == "transactions" && partitions == 1);
     has_all = has_all && is_useless;
   });
   return missing.empty() || has_all;

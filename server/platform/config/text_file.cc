@@ -13,7 +13,7 @@ namespace {
 
 // iconv takes the byte order from the mark, and drops the mark.
 tl::expected<std::string, std::string> FromUtf16(std::string bytes) {
-  const iconv_t converter = iconv_open("UTF-8", "UTF-16");
+  iconv_t converter = iconv_open("UTF-8", "UTF-16");
   if (reinterpret_cast<intptr_t>(converter) == -1)
     return tl::unexpected<std::string>(
         "is in UTF-16, which this system cannot convert: save it as UTF-8");
