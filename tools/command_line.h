@@ -15,7 +15,7 @@ inline void ParseOrExit(CLI::App& app, int argc, char** argv, int exit_code_for_
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) std::exit(app.exit(error));
-    if (app.remaining().empty()) {
+    if (app.remaining_size() == 0) {
       app.exit(error);
       std::exit(exit_code_for_mistakes);
     }
