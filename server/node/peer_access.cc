@@ -125,9 +125,7 @@ bool PeerAccess::Refresh() {
   guarded_ = terms_.has_grown || !next.secrets.empty() ||
              (!settings_.requirepass.empty() && NeedsPassword(*inputs_.users));
   if (!key_.empty() && !has_only_secrets) next.secrets.insert(next.secrets.begin(), key_);
-  // Earlier releases have sent the first key in the clear, so it serves only to agree on a new one.
-  if (!terms_.first_key.empty() && !starts_protected_ && !protected_ && !has_only_secrets)
-    next.secrets.push_back(terms_.first_key);
+  if (AcceptsFirstKey() && !has_only_secrets) next.secrets.push_back(terms_.first_key);
   if (next.secrets.size() > kPeerSecretsMax) next.secrets.resize(kPeerSecretsMax);
   // A node that has just started does not apply the users in its definitions yet.
   const bool may_be_guarded = guarded_ || !definitions_.known();
@@ -135,6 +133,13 @@ bool PeerAccess::Refresh() {
                   (may_be_guarded && !next.secrets.empty() && (protected_ || starts_protected_));
   next.may_join_unprotected = key_.empty() && !terms_.has_grown;
   return std::exchange(credentials_, next) != next;
+}
+
+// Earlier releases have sent the first key in the clear, so it serves only to agree on a new one. A
+// node that has the new one must first see in the definitions that the others may lack it.
+bool PeerAccess::AcceptsFirstKey() const {
+  if (terms_.first_key.empty() || starts_protected_ || protected_) return false;
+  return terms_.key.empty() || inputs_.knows_definitions || inputs_.definitions->revision != 0;
 }
 
 // ACL LIST and backups show the hashes. So a member accepts a hash only for a password that it does
@@ -225,7 +230,9 @@ JoinTerms PeerAccess::KeysForNewNode() const {
   JoinTerms terms;
   terms.has_grown = terms_.has_grown;
   terms.first_key = terms_.first_key;
-  if (credentials_.required && (protected_ || starts_protected_)) terms.key = key_;
+  const bool may_be_only_mine =
+      AcceptsFirstKey() && inputs_.definitions->Find(kPeerKeyDefinition) == nullptr;
+  if (credentials_.required && !may_be_only_mine) terms.key = key_;
   return terms;
 }
 

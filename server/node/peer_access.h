@@ -49,6 +49,7 @@ class PeerAccess {
   };
 
   bool Refresh();  // Returns whether the credentials have changed.
+  bool AcceptsFirstKey() const;
   std::vector<std::string> PasswordSecrets();
   std::string Stretched(const std::string& password);
   std::vector<DefinitionChange> NextStep(const Registry& registry) const;

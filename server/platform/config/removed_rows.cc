@@ -12,8 +12,9 @@ std::vector<Setting> RemovedRows() {
       {"cluster-features", When::kAtStart, "",
        RefusedKind{"remove it, since every cluster now has all features"}},
       {"cluster-require-proof", When::kAtStart, "",
-       RefusedKind{"remove it, and if it was no, first send 'CONFIG UNSET cluster-require-proof' "
-                   "to the nodes of 0.4.0, and wait until they report no 'peers-unprotected'"}},
+       RefusedKind{
+           "remove it, and if it was no, restart those nodes with 0.4.0, send 'CONFIG UNSET "
+           "cluster-require-proof', and wait until they report no 'peers-unprotected'"}},
       {"cluster-forward", When::kAtStart, "",
        RefusedKind{"remove it, and unless the view is one-redis, set 'cluster-view forwarding' for "
                    "yes, or 'cluster-view redis-cluster' for no"}},
