@@ -1,6 +1,6 @@
-"""Tests the checks: breaks the product on purpose, and lets the simulator find the bug.
+"""Tests the checks: breaks the product on purpose, and lets the simulator or the campaign find the bug.
 
-  tests/run mutate                 every mutation of tests/simulation/mutations/mutations.toml
+  tests/run mutate                 every mutation in tests/simulation/mutations/
   tests/run mutate NAME...         these ("none" is the product as it is, which must not be found)
   tests/run mutate --list          their names and what they break
   tests/run mutate --check         only that each can still be applied
@@ -18,26 +18,35 @@ instead. Exits with 1 if one was not found.
 """
 
 import argparse
+import contextlib
 import functools
 import glob
 import os
 import re
+import shlex
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 import tomllib
 
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../.."))
-TABLE = os.path.join(ROOT, "tests/simulation/mutations", "mutations.toml")
+TABLES = sorted(glob.glob(os.path.join(ROOT, "tests/simulation/mutations/*.toml")))
+PROGRAMS = {"cluster": "tests/simulator", "campaign": "loomcache"}  # By `run`. The others are unit tests.
+STOP_SECONDS = 90  # For a campaign to remove its servers and control groups.
+CAMPAIGN_FINDING = re.compile(r"^(?:FAULT| +\d+) (.*)", re.MULTILINE)
+Find = tuple[float, str, str]  # The processor time, the seed, and what was wrong.
 
 
 def read_table():
-    with open(TABLE, "rb") as table:
-        mutations = tomllib.load(table)["mutation"]
+    mutations = []
+    for path in TABLES:
+        with open(path, "rb") as table:
+            mutations += tomllib.load(table)["mutation"]
     names = [mutation["name"] for mutation in mutations]
     if len(set(names)) != len(names):
         sys.exit("two mutations have one name")
@@ -145,6 +154,27 @@ class Limit(threading.Thread):
         self.join()
 
 
+def play(command: list[str], environment: dict[str, str], seconds_max: float) -> tuple[int | None, str, float]:
+    """Returns the exit code of a campaign, or None if its processor time is up, its output, and that time."""
+    before = os.times()
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        with subprocess.Popen(command, env=environment, stdout=output, stderr=subprocess.STDOUT,
+                              start_new_session=True) as process:
+            try:
+                while (code := process.poll()) is None and processor_seconds(process.pid) <= seconds_max:
+                    time.sleep(0.5)
+            finally:
+                process.terminate()
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    process.wait(STOP_SECONDS)
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+        after = os.times()
+        seconds = after.children_user + after.children_system - before.children_user - before.children_system
+        output.seek(0)
+        return code, output.read(), seconds_max if code is None else seconds
+
+
 class Bench:
     """The mutated copy of the tree, and its programs."""
 
@@ -152,13 +182,13 @@ class Bench:
         self.directory = directory
         self.options = options
         self.environment = dict(os.environ)
-        self.environment.pop("LOOM_SEED", None)
+        for name in ("LOOM_SEED", "SEED"):
+            self.environment.pop(name, None)
         if shutil.which("ccache"):
             self.environment.update(CMAKE_CXX_COMPILER_LAUNCHER="ccache", CCACHE_BASEDIR=directory,
                                     CCACHE_NOHASHDIR="1")
         build = os.path.join(directory, "build", options.preset)
-        self.programs = {kind: f"{build}/tests/" + ("simulator" if kind == "cluster" else f"{kind}_test")
-                         for kind in kinds}
+        self.programs = {kind: os.path.join(build, PROGRAMS.get(kind, f"tests/{kind}_test")) for kind in kinds}
         self.run_quietly(["cmake", "--preset", options.preset])
         self.run_quietly(["cmake", "--build", build, f"-j{options.jobs}", "--target",
                           *(os.path.basename(program) for program in self.programs.values())])
@@ -179,6 +209,8 @@ class Bench:
         kind = mutation.get("run", "cluster")
         program = self.programs[kind]
         mutated = {**self.environment, "LOOM_MUTANT": str(number)}
+        if kind == "campaign":
+            return self.run_campaign(["--binary", program, *mutation["options"].split()], mutated)
         if kind != "cluster":
             cases = mutation.get("cases", "raft:*,core:*,replica:*")
             return self.run_tests([program, "--abort-after=1", f"--test-case={cases}"], mutated)
@@ -195,6 +227,26 @@ class Bench:
         return self.watch(command, mutated, re.compile(r"^VIOLATION, seed (\d+), (.*)"),
                           lambda find: self.passes_without(program, "--seed", find[1], *arguments),
                           self.options.seconds)
+
+    def run_campaign(self, options: list[str], environment: dict[str, str]) -> Find | None:
+        """Plays one run after the other, until one fails whose replay passes without the mutation."""
+        runner = os.path.join(self.directory, "tests/run")
+        command = [runner, "campaign", "--preset", self.options.preset, "--runs", "1", "--stop-at-finding", *options]
+        used = 0.0
+        while used < self.options.seconds:
+            code, output, seconds = play(command, environment, self.options.seconds - used)
+            used += seconds
+            if code in (0, None):
+                continue
+            replay = re.search(r"^replay: tests/run (.*--seed=(\d+).*)", output, re.MULTILINE)
+            if code != 1 or not replay:
+                sys.exit(f"{output[-4000:]}\nthe campaign cannot run: {shlex.join(command)}")
+            finding = CAMPAIGN_FINDING.search(output)
+            what = finding[1] if finding else output[:replay.start()].splitlines()[-1]
+            if self.passes_without(runner, *shlex.split(replay[1])):
+                return used, replay[2], what
+            print(f"seed {replay[2]} also fails without the mutation: {what}", flush=True)
+        return None
 
     def run_tests(self, command, environment):
         """Runs the unit tests with their whole fixed list of seeds."""
