@@ -44,7 +44,7 @@ loom_campaign(work 1 9 check=work aged=cache)
 # Rounds that have found bugs.
 set(work ${campaign} --plain check=work)
 # An orderly stop while writes wait for cold values.
-loom_test(campaign.work_tiered_cache 900 ${work} aged=cache tiering=yes --seed 1 --round 133)
+loom_test(campaign.work_tiered_cache 900 ${work} aged=cache tiering=yes --seed 1 --round 133 213 273)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.
 loom_test(campaign.work_tiered_store 900 ${work} aged=store tiering=yes --seed 1 --round 1 8 20 88 608)
 # Transactions that write 9 to 13 MB, the later ones after many cold values were read.
