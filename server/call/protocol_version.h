@@ -10,4 +10,10 @@ namespace server {
 inline constexpr uint32_t kProtocolOf040 = 1;  // That release names no number.
 inline constexpr uint32_t kProtocolVersion = 2;
 
+// A cluster that began before 0.4.0 may lack some features of that release. No node serves until
+// the cluster has adopted them.
+constexpr bool LacksFeatures(uint32_t protocol_version) {
+  return protocol_version < kProtocolOf040;
+}
+
 }  // namespace server

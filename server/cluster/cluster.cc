@@ -169,7 +169,7 @@ void Cluster::OnRegistryChanged() {
   logging::Info("cluster {} revision={} nodes={} partitions={} protocol={}", adopted.cluster_id,
                 adopted.revision, adopted.nodes.size(), adopted.placements.size(),
                 adopted.protocol_version);
-  if (adopted.protocol_version < kProtocolOf040) {
+  if (LacksFeatures(adopted.protocol_version)) {
     logging::Warn(
         "this node serves no clients until its cluster has adopted {}. If that lasts, start all "
         "members with 0.4.0 or later, or remove the missing ones with CLUSTER FORGET on a node of "

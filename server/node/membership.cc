@@ -400,7 +400,7 @@ void Membership::PublishTopology(TopologyPtr topology) {
   assert(shards_.IsCurrent(0));  // With one sender, all shards get the same order.
   topology_ = topology;
   all_groups_led_ = AllGroupsLed(*topology);
-  if (topology->formed && (!definitions_.known() || topology->protocol_version < kProtocolOf040)) {
+  if (topology->formed && (!definitions_.known() || LacksFeatures(topology->protocol_version))) {
     // A new member must not serve clients before it knows the cluster's users. And any command may
     // need a feature that a cluster of an earlier release has yet to adopt.
     auto not_yet = std::make_shared<Topology>(*topology);

@@ -105,7 +105,7 @@ class Membership {
   bool formed() const { return formed_.load(); }
   // Whether the cluster has yet to adopt features of 0.4.0. The node replicates and votes
   // meanwhile, but serves no client.
-  bool AwaitsFeatures() const { return formed() && protocol_version_ < kProtocolOf040; }
+  bool AwaitsFeatures() const { return formed() && LacksFeatures(protocol_version_); }
   RegistryStatus registry_status() const {
     return {.revision = registry_revision_,
             .protocol_version = protocol_version_,

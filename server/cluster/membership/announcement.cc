@@ -447,7 +447,7 @@ std::optional<Announcement> DecodeAnnouncement(std::string_view text) {
 }
 
 std::optional<std::string> WhyIncompatible(const Announcement& peer, uint32_t cluster_version) {
-  if (peer.protocol_version < kProtocolOf040) {
+  if (LacksFeatures(peer.protocol_version)) {
     return "it runs version 0.3.0 or older: upgrade all nodes to 0.4.0 first, or stop all nodes "
            "and start them with this version";
   }

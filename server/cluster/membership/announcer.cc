@@ -15,7 +15,7 @@ void Announcer::Announce(const std::optional<Registry>& registry) {
     announcement_.registry = registry->revision;
     announcement_.wanted_features = registry->missing_features;
     // A controller of 0.4.0 adopts transactions only if some node forwards.
-    if (registry->protocol_version < kProtocolOf040) announcement_.forwards = true;
+    if (LacksFeatures(registry->protocol_version)) announcement_.forwards = true;
   }
   if (!registry || HasNewcomer()) ListReachablePeers(registry);
   announcement_.lost = events_.lost();

@@ -251,7 +251,7 @@ void FinishLeaving(Round& round) {
 
 Decision Decide(const Registry& registry, const ControlFacts& facts, TargetCache& cache) {
   Round round(registry, facts);
-  if (registry.protocol_version < kProtocolOf040) {
+  if (LacksFeatures(registry.protocol_version)) {
     // Any edit adopts all features of 0.4.0, and would shut out an older member that still runs.
     if (const RegistryNode* node = FindUnreachedMember(round))
       return {std::nullopt, {"it waits for node " + node->name + " to connect or to stay away"}};

@@ -93,7 +93,7 @@ Status StatusOf(const Topology& topology, ClusterFacts cluster,
   status.clustered = topology.cluster_enabled;
   status.formed = topology.formed || !status.clustered;
   status.awaits_features =
-      !status.formed && !topology.cluster_id.empty() && topology.protocol_version < kProtocolOf040;
+      !status.formed && !topology.cluster_id.empty() && LacksFeatures(topology.protocol_version);
   status.cluster = std::move(cluster);
   for (const ClusterNode& node : topology.nodes) {
     const auto report = reports.find(node.id);

@@ -72,7 +72,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   if ((call->origin || !call->may_write()) && IsCongested(from, partition))
     return answer(Outcome::Of(Outcome::Status::kThrottled));
   // A write may need a feature that the cluster has yet to adopt; see Membership::AwaitsFeatures.
-  const bool awaits_features = loop_.state().topology->protocol_version < kProtocolOf040 &&
+  const bool awaits_features = LacksFeatures(loop_.state().topology->protocol_version) &&
                                partition != kControlGroup && call->may_write();
   // It must not overtake the refused calls before it.
   if (awaits_features || refused_calls_.IsOver(header, partition))
