@@ -153,6 +153,23 @@ class PeerAccess(unittest.TestCase):
         self.wait_protected()
         self.assert_refused()
 
+    def test_a_member_that_has_lost_its_definitions_refuses_the_first_key(self) -> None:
+        first = self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
+        second, _ = [self.nodes.joiner(number, *LOCKED).start() for number in (1, 2)]
+        self.settle()
+        self.wait_protected()
+        for node in self.nodes.servers:
+            node.kill()
+        # As if an earlier release had grown the cluster, and the second node knew only the first key.
+        for node, keys in (first, r"\g<0>key=old\n"), (second, "key=old\n"):
+            joined = pathlib.Path(node.directory, "joined")
+            joined.write_text(re.sub(r"proof-key=\w+\n", keys, joined.read_text()))
+            pathlib.Path(node.directory, "documents").unlink()
+            node.start()
+        copy = pathlib.Path(first.directory, "documents")  # It returns only with a majority.
+        wait_until(lambda: copy.exists() or "refuses this node" in second.log(), WAIT_SECONDS, "an answer")
+        self.assertFalse(copy.exists(), "the first key has opened a link")
+
     def test_the_key_stays_on_the_members(self) -> None:
         first = self.nodes.make(0, *LOCKED, "--cluster-allow-join", "yes").start()
         second = self.nodes.joiner(1, *LOCKED).start()
