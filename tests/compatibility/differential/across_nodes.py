@@ -1,4 +1,4 @@
-"""Rounds in which several clients, each on another node, must see one server: tracking, Pub/Sub, settings, statistics.
+"""Rounds in which several clients, each on another node, must see one server: tracking, Pub/Sub, settings and more.
 
 A round is a list of steps, each a client's call or an observation. It is played with Redis first. Nodes tell each
 other asynchronously, so ours may take a moment until an observation equals Redis's.
@@ -15,7 +15,7 @@ from calls import Calls, Step
 from findings import Difference, Findings
 from loomtools.wait import poll
 from messages import FILLER
-from replies import same
+from replies import name_of, same
 from servers import Pair, Server
 from wire import FLUSHERS, Connection, parse_all
 
@@ -78,7 +78,11 @@ class AcrossNodes:
         raise NotImplementedError
 
     def wires(self, step: ClientStep) -> list[list[str]]:
-        return [step.words]
+        return step.wires()
+
+    def draw(self) -> ClientStep:
+        return ClientStep(self.calls.from_pattern(self.calls.random.choice(self.patterns)),
+                          client=self.calls.random.randrange(CLIENTS))
 
     def settle(self, step: ClientStep) -> None:
         """Waits for effects of the step that no observation shows, and that could overlap the next step."""
@@ -88,8 +92,7 @@ class AcrossNodes:
         if self.calls.only:
             return
         for _ in range(self.plays):
-            steps = [ClientStep(self.calls.from_pattern(self.calls.random.choice(self.patterns)),
-                                client=self.calls.random.randrange(CLIENTS)) for _ in range(self.length)]
+            steps = [self.draw() for _ in range(self.length)]
             if found := self.difference(steps):
                 self.findings.add(found, steps, self.difference, "clients on different nodes", seconds=20)
                 break
@@ -112,14 +115,14 @@ class AcrossNodes:
             for step in [ClientStep(["PING"]), *steps]:
                 self.compared += 2
                 a, b = (clients[step.client].call(*self.wires(step))[-1:] for clients in (theirs, ours))
-                if len(a) != len(b) or not all(same(step.words, *both) for both in zip(a, b)):
-                    return Difference.of(step.words, (b"*", a), (b"*", b))
+                if len(a) != len(b) or not all(same(step.command(), *both) for both in zip(a, b)):
+                    return Difference.of(step.command(), (b"*", a), (b"*", b))
                 wanted = self.observe(redis, theirs, step)
                 seen = eventually(wanted, lambda: self.observe(loomcache, ours, step), starts_again)
                 if seen != wanted and starts_again():
                     break
                 if seen != wanted:
-                    return Difference(self.calls.command_of(" ".join(step.words)), f"other {type(self).__name__}",
+                    return Difference(name_of(step.command()), f"other {type(self).__name__}",
                                       (b"+", repr(wanted).encode()), (b"+", repr(seen).encode()))
                 self.settle(step)
             else:
@@ -191,6 +194,34 @@ class Settings(AcrossNodes):
     def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
         names = list(filter(self.pair.allows, self.DEFAULTS))
         return [client.call(*(["CONFIG", "GET", name] for name in names)) for client in clients[:3]]
+
+
+class Transactions(AcrossNodes):
+    """They mix commands on keys with changes of the scripts and functions that those run. WATCH aborts some."""
+
+    DIGEST = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"  # Of `return 1`.
+    LIBRARY = "#!lua\\x20name=lib\nredis.register_function('f',function()return({})end)"
+    LOAD = f"function load replace {LIBRARY.format(1)}|{LIBRARY.format(2)}|{LIBRARY.format(3)}"
+    QUEUED = ("script load return\\x201", "script flush", f"evalsha {DIGEST} 1 {KEYS}", LOAD, LOAD, "function flush",
+              f"fcall f 1 {KEYS}", f"fcall f 1 {KEYS}", f"incr {KEYS}", f"get {KEYS}", "client setname joe|ann")
+    patterns = (f"watch {KEYS} {KEYS}", f"incr {KEYS}")
+    cleanup = [["FUNCTION", "FLUSH"], ["SCRIPT", "FLUSH"]]
+    plays, length = 1, 80
+
+    def draw(self) -> ClientStep:
+        chance = self.calls.random
+        if chance.random() < 0.4:
+            return super().draw()
+        while True:
+            queued = [self.calls.from_pattern(each) for each in chance.choices(self.QUEUED, k=chance.randrange(1, 9))]
+            # docs/reference/limits.md: such a change cannot run between two commands that depend on it.
+            names = " ".join(words[0] for words in queued)
+            if not re.search("fcall.*function.*fcall|evalsha.*script.*evalsha", names):
+                return ClientStep(queued, transaction=True, client=chance.randrange(CLIENTS))
+
+    def observe(self, server: Server, clients: list[Listener], step: ClientStep) -> Any:
+        return [client.call(["SCRIPT", "EXISTS", self.DIGEST], ["FUNCTION", "LIST", "WITHCODE"], ["CLIENT", "GETNAME"])
+                for client in clients]
 
 
 class Statistics(AcrossNodes):

@@ -11,10 +11,11 @@ import tempfile
 from typing import Any
 
 import accepted
-from across_nodes import PubSub, Settings, Statistics, Tracking
+from across_nodes import PubSub, Settings, Statistics, Tracking, Transactions
 from calls import Calls
-from data import Data
+from data import Data, Stepwise
 from databases import Databases
+from expired import Expired
 from findings import Findings
 from forwarded import MessagesByKey, SessionsWithoutPushes, SpanningCalls, WaitingOnAnyNode
 from loomtools import reference, resp
@@ -24,6 +25,7 @@ from loomtools.deployment import STEADY, Deployment
 from messages import Messages
 from moving import Moving
 from old_payloads import OldPayloads
+from pausing import Pausing
 from payloads import Payloads
 from servers import TIERING, Pair, Server, running
 from sessions import Sessions
@@ -34,7 +36,8 @@ from wire import RENAMED, Connection
 
 # Rounds cycle through these kinds.
 KINDS = (Data, Data, Messages, Data, Sessions, Data, Waiting, Watching,
-         Payloads, OldPayloads, Databases, Tracking, PubSub, Settings, Statistics)
+         Payloads, OldPayloads, Databases, Tracking, PubSub, Settings, Statistics,
+         Transactions, Expired, Pausing, Stepwise)
 FORWARDED = {Messages: MessagesByKey, Sessions: SessionsWithoutPushes, Waiting: WaitingOnAnyNode}
 FORWARDED_KINDS = tuple(FORWARDED.get(kind, kind) for kind in KINDS)
 MEMORY_DISK, MEMORY_DISK_BYTES_MIN = "/dev/shm", 6 << 30

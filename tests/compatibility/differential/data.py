@@ -3,10 +3,12 @@
 import re
 import time
 
+from calls import Step
 from contents import differing
 from findings import Difference
 from replies import SCANS, is_error, name_of
 from wire import Lost, parse_all
+from words import ANY_KEY
 
 BATCHES = 12
 BATCH = 60
@@ -121,6 +123,15 @@ class Data:
         if found:
             self.findings.add(found, history, find, f"RESP{self.protocol}, then {' '.join(words)}")
         return found is not None
+
+
+class Stepwise(Data):
+    """Sends each step alone, and reads behind it. In a batch, a later write would release a read that is stuck."""
+
+    def differences(self, steps):
+        for at, step in enumerate(steps):
+            for _, found in super().differences([step] if step.dying else [step, Step(["EXISTS", *ANY_KEY])]):
+                yield at, found
 
 
 def scan_all(connection, words):

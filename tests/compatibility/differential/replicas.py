@@ -2,15 +2,18 @@
 
 The calls are valid and invalid, alone and in transactions, also on keys that expire soon. The nodes use different
 encodings for collections, to expose any dependence on one. Between rounds, nodes are killed and recover from their
-logs, from checkpoints, or after many writes from a peer's snapshot. CLUSTER VERIFY then compares the replicas.
+logs, from checkpoints, or after many writes from a peer's snapshot. CLUSTER VERIFY then compares the replicas,
+and a follower must hide the expired data that it still holds.
 """
 
 import collections
+import contextlib
 import time
 
 from calls import Calls
 from cluster import NODES, Cluster
 from contents import READ, canonical, reading
+from expired import TAG, seen_by_replica
 from loomtools.campaign.run import Run
 from replies import is_error
 from syntax import read_commands
@@ -146,6 +149,14 @@ def disturb(cluster, sender, calls):
     return kind
 
 
+def seen_by_follower(cluster: Cluster, calls: Calls) -> str | None:
+    leader = cluster.leader_of(TAG).port
+    follower = calls.random.choice([port for port in cluster.ports if port != leader])
+    with contextlib.closing(Connection(leader)) as master, contextlib.closing(Connection(follower)) as replica:
+        replica.ask("READONLY")
+        return seen_by_replica(calls, master, replica)
+
+
 def check(run: Run) -> int:
     run.force_features()
     sent = done = compared = 0
@@ -168,6 +179,9 @@ def check(run: Run) -> int:
             if wrong:
                 print(f"after round {number} ({kind}):", *wrong, sep="\n")
                 show_differences(cluster)
+                return 1
+            if seen := seen_by_follower(cluster, Calls(f"{run.seed}/{number}", calls.calls.commands)):
+                print(f"after round {number}, on a follower: {seen}")
                 return 1
         snapshots = sum(node.log().count("receives a snapshot") for node in cluster.servers)
     print(f"rounds {dict(kinds)}, calls {sent}, done {done}, snapshots {snapshots},"

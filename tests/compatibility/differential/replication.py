@@ -17,8 +17,10 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from expired import seen_by_replica
 from loomtools import dataset, resp, server
 from loomtools.campaign.run import SKIPPED, Run
+from loomtools.campaign.shapes import Shape
 from loomtools.deployment import Deployment
 from loomtools.link import Link
 from loomtools.reference import is_comparable, series
@@ -35,6 +37,8 @@ SETTINGS = ["--bind", "127.0.0.1", "--enable-debug-command", "yes", "--save", ""
             "--repl-ping-replica-period", "1"]
 APPLY_ERROR = re.compile(r"^.*(?:== CRITICAL ==|cannot apply|Protocol error).*$", re.MULTILINE)
 COMPARISONS_PER_ROUND = 12
+EXPIRY_PLAYS = 5
+RARE_SAVES = "3600 1"
 MARKER = "campaign:marker"
 
 
@@ -128,13 +132,15 @@ class Faults:
     """Each fault returns whether it may cause a full synchronisation."""
 
     def __init__(self, master: server.Server, replica: server.Server, link: Link, traffic: Traffic,
-                 replica_has_log: bool) -> None:
+                 shape: Shape) -> None:
         self.master, self.replica, self.link, self.traffic = master, replica, link, traffic
-        self.replica_has_log = replica_has_log
+        self.shape, self.replica_has_log = shape, shape.role == "replica"
 
     def all(self) -> list[Callable[[], bool]]:
+        of_ours = {"master": [self.restore_after_save, self.restore_after_stop, self.restore_after_flush],
+                   "replica": [self.hold_back_expiry]}
         return [self.cut_stream, self.outage, self.stop_replica, self.kill_replica, self.kill_saving_replica,
-                self.stop_master, self.kill_master, self.kill_both, self.cut_transfer]
+                self.stop_master, self.kill_master, self.kill_both, self.cut_transfer, *of_ours[self.shape.role]]
 
     def cut_stream(self) -> bool:
         self.link.cut_after(*(self.traffic.random.randrange(1, 1500) for _ in range(3)))
@@ -192,6 +198,55 @@ class Faults:
         self.replica.start()
         return True
 
+    def restore_after_save(self) -> bool:
+        return self.restore_master(lambda: self.master.call("SAVE"))
+
+    def restore_after_stop(self) -> bool:
+        if not self.shape.tiering:  # With tiering, save points are not enough.
+            self.master.call("CONFIG", "SET", "save", RARE_SAVES, "shutdown-on-sigterm", "default")
+        return self.restore_master(self.master.stop)
+
+    def restore_after_flush(self) -> bool:
+        self.master.stop()
+        usual = self.master.command
+        self.master.command = [*usual, "--save", RARE_SAVES, "--appendonly", "no"]
+        self.master.start().wait_ready()
+        self.master.command = usual
+        self.master.call("SAVE")
+        self.master.call("FLUSHALL")
+        return self.restore_master(lambda: wait_until(
+            lambda: self.master.info()["rdb_changes_since_last_save"] == "0", 60, "a save follows FLUSHALL"))
+
+    def restore_master(self, save: Callable[[], object]) -> bool:
+        """The master loses all files but the RDB file, which `save` must have brought up to date."""
+        with resp.Connection(self.master.port) as client:
+            before = dataset.read(client)
+        save()
+        self.master.kill()
+        for path in pathlib.Path(self.master.directory).iterdir():
+            if path.is_dir():
+                shutil.rmtree(path)
+            elif path.name not in ("dump.rdb", self.master.log_path.name):
+                path.unlink()
+        self.master.start().wait_ready()
+        with resp.Connection(self.master.port) as client:
+            after = dataset.read(client)
+        expired = {name for name, value in before.items() if name[0][:2] == "db" and 0 < value[1] <= time.time() * 1000}
+        found = [f"{where} {name!r}: {text}" for (where, name), text in dataset.differences(before, after).items()
+                 if (where, name) not in {dataset.DIGEST, *expired}]
+        if found:
+            raise Failure("\n".join(["master != its RDB file", *found[:6]]))
+        return True
+
+    def hold_back_expiry(self) -> bool:
+        with (contextlib.closing(Connection(self.master.port)) as master,
+              contextlib.closing(Connection(self.replica.port)) as replica):
+            for _ in range(EXPIRY_PLAYS):
+                if seen := seen_by_replica(self.traffic.calls, master, replica):
+                    raise Failure(f"on the replica, {seen}")
+        self.replica.call("CONFIG", "RESETSTAT")  # Some of the reads have failed.
+        return False
+
 
 class Campaign:
     def __init__(self, run: Run, master: server.Server, replica: server.Server, link: Link) -> None:
@@ -201,7 +256,7 @@ class Campaign:
         with contextlib.closing(Connection(reference.port, 3)) as client:
             self.traffic = Traffic(master.port, read_commands(client), run.options.commands, master_is_ours)
         self.checker = Checker(master, replica, self.traffic, deliveries=master_is_ours)
-        self.faults = Faults(master, replica, link, self.traffic, replica_has_log=not master_is_ours)
+        self.faults = Faults(master, replica, link, self.traffic, run.shape)
         self.injected = collections.Counter()
         self.stage = "the first synchronisation"
 

@@ -36,9 +36,11 @@ import tomllib
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../../.."))
 TABLES = sorted(glob.glob(os.path.join(ROOT, "tests/simulation/mutations/*.toml")))
-PROGRAMS = {"cluster": "tests/simulator", "campaign": "loomcache"}  # By `run`. The others are unit tests.
+# By `run`. The others are unit tests.
+PROGRAMS = {"cluster": "tests/simulator", "scenarios": "tests/scenarios", "campaign": "loomcache"}
+CAMPAIGN_TOOLS = ("crash_client", "crash_network", "crash_clock")  # For its check `faults`.
 STOP_SECONDS = 90  # For a campaign to remove its servers and control groups.
-CAMPAIGN_FINDING = re.compile(r"^(?:FAULT| +\d+) (.*)", re.MULTILINE)
+CAMPAIGN_FINDING = re.compile(r"^(?:FAULT| *WRONG:|failed in| {4,5}\d+) (.*)", re.MULTILINE)
 Find = tuple[float, str, str]  # The processor time, the seed, and what was wrong.
 
 
@@ -191,7 +193,8 @@ class Bench:
         self.programs = {kind: os.path.join(build, PROGRAMS.get(kind, f"tests/{kind}_test")) for kind in kinds}
         self.run_quietly(["cmake", "--preset", options.preset])
         self.run_quietly(["cmake", "--build", build, f"-j{options.jobs}", "--target",
-                          *(os.path.basename(program) for program in self.programs.values())])
+                          *(os.path.basename(program) for program in self.programs.values()),
+                          *(CAMPAIGN_TOOLS if "campaign" in kinds else ())])
 
     def run_quietly(self, command):
         result = subprocess.run(command, cwd=self.directory, env=self.environment,
@@ -242,7 +245,7 @@ class Bench:
             if code != 1 or not replay:
                 sys.exit(f"{output[-4000:]}\nthe campaign cannot run: {shlex.join(command)}")
             finding = CAMPAIGN_FINDING.search(output)
-            what = finding[1] if finding else output[:replay.start()].splitlines()[-1]
+            what = finding[1] if finding else output[:replay.start()].rstrip().splitlines()[-1]
             if self.passes_without(runner, *shlex.split(replay[1])):
                 return used, replay[2], what
             print(f"seed {replay[2]} also fails without the mutation: {what}", flush=True)

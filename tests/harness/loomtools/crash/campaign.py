@@ -11,6 +11,7 @@ from ..campaign import shapes
 from ..campaign.run import Run
 from ..crash_client import CrashClient
 from . import cluster, faults, locks, moves, ordinary, report, sandbox
+from .idle_client import IdleClient
 from .network import Network
 
 HEAL_SECONDS = 60
@@ -43,6 +44,8 @@ class Campaign:
         for program in self.ordinary_clients:
             program.call("start")
         time.sleep(self.choice.uniform(0.3, 1.2))
+        # A listing may miss the keys of a slot that moves between two of its calls.
+        idle = IdleClient(self.fleet) if self.shape.view == "redis-cluster" and not self.shape.moves else None
         what = self._play(fault, beside)
         self.fleet.mend()
         mended = time.monotonic()
@@ -70,6 +73,9 @@ class Campaign:
         if load["refusal"]:
             self.wrong = True
             print(f"  WRONG: an unexpected refusal: {load['refusal']}")
+        if idle and (missed := idle.missed_keys()):
+            self.wrong = True
+            print(f"  WRONG: by the slot map from before the fault, KEYS misses {len(missed)} keys")
         if fault.service == faults.SERVES and beside is None and row.longest_gap > GAP_SECONDS_MAX:
             self.wrong = True
             print(f"  WRONG: {row.longest_gap:.1f} s without a write to some partition")

@@ -20,7 +20,8 @@ from .calls import read_commands
 from .changes import Changes
 from .client import RandomClient
 from .control import Control
-from .scene import ANSWER_SECONDS, Scene
+from .scene import ANSWER_SECONDS, Scene, connect
+from .waiter import Waiter
 
 CLIENTS = 12
 CONNECTIONS_MIN = 200
@@ -69,8 +70,8 @@ def disturb(fleet: Deployment, scene: Scene, run: Run) -> None:
         run.begun = scene.connections
 
 
-def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Control]) -> None:
-    """Checks that every server answers, and that every control connection gets correct replies."""
+def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Control | Waiter]) -> None:
+    """Checks that every control connection gets correct replies, and that every server serves."""
     scene.is_calm.set()
     changes.join(2 * ANSWER_SECONDS)
     changes.calm()
@@ -81,8 +82,18 @@ def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Con
     for one in fleet.servers:
         try:
             one.call("PING", timeout=ANSWER_SECONDS)
+            insist(one.port)
         except (OSError, resp.ReplyError) as error:
-            scene.fail(f"{one.name} does not answer PING: {error}")
+            scene.fail(f"{one.name} does not serve: {error}")
+
+
+def insist(port: int) -> None:
+    """Some clients follow no MOVED, and ask the same node until it serves them."""
+    with connect(port) as client:
+        def is_served() -> bool:
+            client.send("SET", "insisted", 1)
+            return bool(client.read_or_error() == "OK")
+        wait_until(is_served, ANSWER_SECONDS, "a client that ignores MOVED is served", pause_max=0.001)
 
 
 def unexpected_lines(log: str) -> list[str]:
@@ -110,7 +121,7 @@ def play(run: Run) -> Scene:
         scene = Scene(run.seed, directory, fleet.ports, fleet.view)
         commands = read_commands(fleet.servers[0].port)
         changes = Changes(scene)
-        controls = [Control(number, scene) for number in range(CONTROLS)]
+        controls: list[Control | Waiter] = [*(Control(number, scene) for number in range(CONTROLS)), Waiter(scene)]
         others = [RandomClient(number, scene, commands) for number in range(CLIENTS)]
         for thread in (changes, *controls, *others):
             thread.start()
