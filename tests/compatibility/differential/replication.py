@@ -1,7 +1,8 @@
 """The campaign's check `replication`: compares a master under random traffic with its replica, across faults.
 
 A full synchronisation would repair a difference. Faults that may cause one therefore start right after a comparison.
-The other faults strike while commands are in flight, and a full synchronisation after them is a failure.
+The other faults strike while commands are in flight, and a full synchronisation after them is a failure. Our master
+must also continue from its RDB file alone, and our replica must hide expired keys.
 
 The seed replays the calls and the faults, but not their timing.
 """

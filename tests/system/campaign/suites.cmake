@@ -10,13 +10,13 @@ loom_test(unit.campaign 300 tests/run tests/system/campaign/test_campaign.py)
 
 loom_campaign(replies 2 100 check=replies)
 loom_campaign(replies_one_leader 2 44 check=replies view=one-redis)
-loom_campaign(replies_one_redis 2 15 check=replies view=one-redis partitions=16 threads=2)
-loom_campaign(replies_forwarding 2 15 check=replies view=forwarding partitions=16 threads=2)
+loom_campaign(replies_one_redis 2 19 check=replies view=one-redis partitions=16 threads=2)
+loom_campaign(replies_forwarding 2 19 check=replies view=forwarding partitions=16 threads=2)
 loom_campaign(replies_compression 3 22 check=replies compression=yes)
 loom_campaign(replies_tiering 2 6 check=replies tiering=yes)
 loom_campaign(replicas 1 12 check=replicas)
 foreach(role master replica)
-  loom_campaign(replication_${role} 2 9 check=replication role=${role})
+  loom_campaign(replication_${role} 2 12 check=replication role=${role})
 endforeach()
 
 # Unlike the others, this one needs no namespaces.
@@ -60,6 +60,6 @@ loom_test(release.work_pipelines 900 ${work} aged=store tiering=yes follower=yes
 
 loom_test(nightly.campaign 10800 ${campaign})
 # Some faults need a long life of the servers.
-loom_test(release.campaign 21600 ${campaign} --seconds 300)
+loom_test(release.campaign 28800 ${campaign} --seconds 300)
 loom_test(release.cgroup_v2 14400 tests/run cgroup-v2 --cpus 2 sh -c
           "$* aged=cache && $* aged=store tiering=yes" sh ${work} --rounds 20 --timeout 600)

@@ -9,6 +9,7 @@ from .. import server, tiering
 from .shapes import Shape
 
 SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
+WORK_LENGTH = 5  # A run of `work` is so many times as long, because each of its rounds takes seconds.
 
 
 class Run:
@@ -16,6 +17,7 @@ class Run:
         self.shape, self.options, self.seed = shape, options, options.seed
         self.binary = os.path.abspath(options.binary or server.loomcache_path(options.preset))
         self.settings = ["--threads", str(shape.threads), *options.settings.split()]  # For every node of ours.
+        self.seconds = options.seconds * (WORK_LENGTH if shape.check == "work" else 1)
         self.begun = 0  # The rounds so far.
         self._deadline: float | None = None
 
@@ -28,7 +30,7 @@ class Run:
         """The time counts from the first call, so that a slow start shortens no run."""
         if self.options.rounds is not None:
             return bool(self.begun >= self.options.rounds)
-        self._deadline = self._deadline or time.monotonic() + self.options.seconds
+        self._deadline = self._deadline or time.monotonic() + self.seconds
         return self.begun >= rounds_min and time.monotonic() >= self._deadline
 
     def rounds(self, rounds_min: int) -> Iterator[int]:

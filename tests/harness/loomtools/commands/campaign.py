@@ -23,7 +23,7 @@ from loomtools import server
 from loomtools.aged.servers import LIMIT_MB
 from loomtools.campaign import shapes
 from loomtools.campaign.pool import Pool
-from loomtools.campaign.run import Run
+from loomtools.campaign.run import WORK_LENGTH, Run
 from loomtools.seeds import choose_seed
 
 # Each module has `check(run)`, which returns the exit code.
@@ -51,7 +51,8 @@ def make_parser() -> argparse.ArgumentParser:
     add("--jobs", type=int, default=2, help="runs at a time")
     add("--list", action="store_true", help="print the seeds and their shapes, and run nothing")
     add("--stop-at-finding", action="store_true", help="end after the first round that finds something")
-    add("--seconds", type=float, default=60, help="of each run, without the start of its servers")
+    add("--seconds", type=float, default=60,
+        help=f"of each run, without the start of its servers; a run of work takes {WORK_LENGTH} times as long")
     add("--rounds", type=int, help="instead of a time")
     add("--round", type=int, nargs="+", help="only the rounds with these numbers, in replies, work and replication")
     add("--preset", default="release", help="the build with the server and the test programs")
@@ -123,7 +124,7 @@ def main() -> int:
     if runs == 1:
         return play(parser, options, drawn[options.seed])
     print(f"seeds {options.seed} to {options.seed + runs - 1}", flush=True)
-    seconds_max = options.seconds + EXTRA_SECONDS_MAX + ROUND_SECONDS_MAX * (options.rounds or 0)
+    seconds_max = WORK_LENGTH * options.seconds + EXTRA_SECONDS_MAX + ROUND_SECONDS_MAX * (options.rounds or 0)
     logs = Path(server.ROOT, "build", options.preset, "campaign")
     return Pool([sys.executable, *sys.argv], logs, seconds_max, options.stop_at_finding).run(drawn, options.jobs)
 
