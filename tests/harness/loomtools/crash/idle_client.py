@@ -3,7 +3,7 @@
 import contextlib
 
 from .. import resp
-from ..deployment import Deployment
+from .cluster import Cluster
 
 KEYS = [f"listed:{number}" for number in range(64)]
 ANSWER_SECONDS = 60
@@ -12,13 +12,13 @@ ANSWER_SECONDS = 60
 class IdleClient:
     """A real client loads a new map after an error or a lost connection, so then nothing is checked."""
 
-    def __init__(self, fleet: Deployment) -> None:
+    def __init__(self, fleet: Cluster) -> None:
         self._masters: list[resp.Connection] = []
         self._written: set[bytes] = set()
         with contextlib.suppress(OSError, resp.ReplyError):
             self._written = self._write(fleet)
 
-    def _write(self, fleet: Deployment) -> set[bytes]:
+    def _write(self, fleet: Cluster) -> set[bytes]:
         ports = {ports[0] for _, _, ports in fleet.slot_ranges()}
         written = set()
         for port in ports:
