@@ -14,7 +14,7 @@ set(CMAKE_BUILD_TYPE Fuzz)  # It has no flags of its own.
 add_compile_options(-gline-tables-only -fsanitize=fuzzer-no-link)
 add_subdirectory(${root} loomcache EXCLUDE_FROM_ALL)
 # The other libraries would take longer to optimise than the targets spend in them.
-foreach(library loom_resp loom_raft loom_storage loom_discovery)
+foreach(library loom_resp loom_http loom_raft loom_storage loom_discovery)
   target_compile_options(${library} PRIVATE -O1)
 endforeach()
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Fuzzes the code that reads bytes from outside.
 #
-# That is clients' commands, RESTORE's payloads, other nodes' frames, the log on disk, RDB and
-# append-only files. Needs clang (tools/setup --check).
+# That is clients' commands, HTTP requests, RESTORE's payloads, other nodes' frames, the log on disk,
+# RDB and append-only files. Needs clang (tools/setup --check).
 #
 #   tests/run fuzz                 each target of tests/fuzz for a minute, with a fresh seed
 #     --target NAME            only this one; may be given several times
@@ -63,7 +63,7 @@ build_targets() {
   echo "building $* ..." >&2
   {
     cmake -S tests/fuzz -B "$build" -G Ninja -DCMAKE_CXX_COMPILER=clang++ &&
-      cmake --build "$build" -j "$(nproc)" --target "$@"
+      cmake --build "$build" -j "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$@"
   } >"$build/build.log" 2>&1 || { tail -n 60 "$build/build.log" >&2 && exit 1; }
 }
 
