@@ -1,6 +1,6 @@
 """Builds the container image without a registry or network, and runs three containers as a cluster.
 
-  tests/run image-test [--mirror URL] [--rebuild-base] [--keep] [--ports 24100]
+  tests/run image-test [--programs FOLDER] [--mirror URL] [--rebuild-base] [--keep] [--ports 24100]
 
 Needs root. The first run takes minutes: debootstrap creates a Debian 12 with the Dockerfile's packages, which is
 imported under the name of the base image. buildah then builds the Dockerfile in an isolated network namespace. podman
@@ -16,6 +16,7 @@ import resource
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 from loomtools.images import ROOT, STORE, WORK, build, make_base
 from loomtools.resp import Connection, ReplyError
@@ -207,6 +208,8 @@ def read_back(port):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser.add_argument("--programs", type=lambda text: Path(text).resolve(), metavar="FOLDER",
+                        help="has loomcache and loomcache-admin, built on Debian 12; otherwise the Dockerfile compiles")
     parser.add_argument("--mirror", help="of Debian, where this machine's apt has none of Debian 12")
     parser.add_argument("--rebuild-base", action="store_true", help="do not use the base of the last run")
     parser.add_argument("--keep", action="store_true", help="keep the image in build/image afterwards")
@@ -216,7 +219,7 @@ def main():
         sys.exit("image-test: needs root, for debootstrap and for user ids of its own")
     run(os.path.join(ROOT, "tools", "setup"), "--image")
     make_base(options.mirror, options.rebuild_base)
-    build(IMAGE)
+    build(IMAGE, programs=options.programs)
     say("ok: built without a network")
     try:
         check_contents()
