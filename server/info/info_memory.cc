@@ -7,6 +7,7 @@
 #include "server/info/memory_use.h"
 #include "server/platform/config/setting_table.h"
 #include "server/platform/io/process_memory.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -26,8 +27,8 @@ void Compare(InfoSection& section, const std::string& name, uint64_t whole, uint
   section.Add(name + "_bytes", Difference(whole, part));
 }
 
-void AddMaxmemory(const Settings& settings, InfoSection& section) {
-  section.AddBytes("maxmemory", static_cast<uint64_t>(settings.maxmemory));
+void AddMaxmemory(uint64_t bytes, const Settings& settings, InfoSection& section) {
+  section.AddBytes("maxmemory", bytes);
   section.Add("maxmemory_policy", FormatValue(*FindSetting("maxmemory-policy"), settings));
 }
 
@@ -48,7 +49,8 @@ std::string MemorySection(const InfoParts& parts) {
   const MemoryReport& memory = parts.memory;
   InfoSection section("Memory");
   if (parts.hides_sizes) {
-    AddMaxmemory(settings, section);  // Job queues check the policy.
+    // Job queues check the policy. The budget would tell how much memory others use.
+    AddMaxmemory(static_cast<uint64_t>(settings.maxmemory), settings, section);
     return section.text();
   }
   const auto total =
@@ -86,7 +88,8 @@ std::string MemorySection(const InfoParts& parts) {
                                                parts.Sum(&ShardInfo::function_lua_bytes));
   section.Add("used_memory_functions", function_bytes);
   section.AddBytes("used_memory_scripts", script_bytes + function_bytes);
-  AddMaxmemory(settings, section);
+  // Monitors divide used_memory by it, so it must be the limit that applies.
+  AddMaxmemory(DataBudget(parts.caller.group(), settings), settings, section);
   Compare(section, "allocator_frag", memory.active, memory.allocated);
   Compare(section, "allocator_rss", memory.mapped, memory.active);
   Compare(section, "rss_overhead", memory.resident, memory.mapped);

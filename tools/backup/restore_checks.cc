@@ -37,7 +37,7 @@ uint64_t ClientBytesMax(const client::Reply& settings, const client::Reply& memo
   client::Info info = client::ParseInfo(memory.text);
   const std::string& clients = settings.Get("maxmemory-clients").text;
   uint64_t bytes = FirstNumber(clients);
-  if (clients.ends_with('%')) bytes *= FirstNumber(info["maxmemory"]) / 100;
+  if (clients.ends_with('%')) bytes *= FirstNumber(settings.Get("maxmemory").text) / 100;
   return bytes != 0 ? bytes : FirstNumber(info["maxmemory_process"]) / 8;
 }
 

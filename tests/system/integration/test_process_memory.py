@@ -99,6 +99,8 @@ class ProcessMemory(unittest.TestCase):
                         break
                 full = memory_info(node.port)["used_memory_dataset"]
                 self.assertGreater(full, LIMIT // 2)
+                shown = memory_info(node.port)
+                self.assertGreater(shown["used_memory"] / shown["maxmemory"], 0.9)  # As a monitor computes it.
                 for first in range(0, 200_000, 4000):
                     writer.connection.call("DEL", *(key for key in range(first, first + 4000) if key % 4))
 
