@@ -63,9 +63,11 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   }
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
   if (!gates_.reads_by_round() && !replica.HasReadLease(monotonic_ms)) return Admission::kNoLeader;
+  if (!command.Has(kGrows | kMayGrow | kMayWrite)) return Admission::kYes;
+  if (eviction_.uses_reserve() && !nested) [[unlikely]]
+    eviction_.CompressReserve();
   // Evict only before a script starts, so that no key disappears between its reads and writes.
-  if ((command.flags & (kGrows | kMayGrow | kMayWrite)) != 0 &&
-      (eviction_.over_memory() || eviction_.exhausted())) [[unlikely]] {
+  if (eviction_.over_memory() || eviction_.exhausted()) [[unlikely]] {
     // An exhausted node that can free memory lets the command wait; see GrowthMeter.
     if (!nested)
       could_evict_ =

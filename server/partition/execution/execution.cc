@@ -74,6 +74,8 @@ inline void Execution::AfterHandler(Flags flags) {
 }
 
 inline void Execution::RunHandler(const Request& request, Call& call) {
+  if (request.command->Has(kWrite) && eviction_.uses_reserve()) [[unlikely]]
+    return RunInReserve(request, call);
   if (growth_.Watches(request.command->flags)) [[unlikely]]
     return RunMetered(request, call);
   request.command->handler(call);
@@ -96,6 +98,20 @@ namespace {
 const storage::ItemHead* FirstItemIfCompressing(const Command& command, Call& call) {
   if (call.keyspace().compressor() == nullptr || command.keys.first != 1) return nullptr;
   return call.db().Find(call.Hash(call.args[1]));
+}
+
+size_t BytesOf(std::span<const std::string_view> args) {
+  size_t bytes = 0;
+  for (const std::string_view arg : args) bytes += arg.size();
+  return bytes;
+}
+
+bool ReserveMayRefuse(const Request& request, const ReserveBounds& bounds) {
+  if (request.command->verb() == Verb::kGroupRead)  // Only ">" adds pending entries.
+    return bounds.limits_groups && std::ranges::count(request.args, ">") != 0;
+  // As in Redis, a command that has blocked was admitted then.
+  const bool has_blocked = request.block != nullptr && request.block->changed != nullptr;
+  return SharesReserve(*request.command) && !has_blocked;
 }
 
 // Shorter deadlines are a way to empty a full store.
@@ -216,6 +232,39 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   reply.Error(error);
   if (memory_.lacks()) OnRefusal(request, reply, /*has_written=*/false);
   return {};
+}
+
+bool Execution::ReserveAllows(WriteKind kind, size_t request_bytes) {
+  return eviction_.over_memory() ||  // Admission decides there.
+         eviction_.is_compressing_reserve() ||
+         reserve_.Allows(kind, request_bytes, state_.keyspace().charged_bytes(),
+                         eviction_.allowance().reserve);
+}
+
+// A script or transaction is judged as a whole, before its first write.
+[[gnu::noinline]] void Execution::RunInReserve(const Request& request, Call& call) {
+  const ReserveBounds& bounds = eviction_.allowance().reserve;
+  std::optional<WriteKind> kind = request.is_decided ? kAcrossPartitions : transaction_kind_;
+  if (!kind && script_ != nullptr) kind = KindOf(*script_->command, script_->args);
+  if (!kind) {
+    kind = KindOf(*request.command, request.args);
+    if (!environment_.applying && ReserveMayRefuse(request, bounds) &&
+        !ReserveAllows(*kind, BytesOf(request.args)))
+      return call.reply.Error(kOutOfMemoryError);
+  }
+  if (!reserve_write_) reserve_write_ = {*kind, state_.keyspace().charged_bytes()};
+  if (growth_.Watches(request.command->flags)) {
+    RunMetered(request, call);
+  } else {
+    request.command->handler(call);
+  }
+  if (savepoint_ == nullptr) EndReserveWrite();  // Otherwise it may still be undone.
+}
+
+void Execution::EndReserveWrite() {
+  reserve_.OnWrite(reserve_write_->kind, reserve_write_->bytes_before,
+                   state_.keyspace().charged_bytes(), eviction_.allowance().reserve);
+  reserve_write_.reset();
 }
 
 [[gnu::noinline]] void Execution::RunMetered(const Request& request, Call& call) {
@@ -350,6 +399,7 @@ void Execution::ApplyEffect(const Request& effect) {
 // A script that may span may name any key, and MayRun decides.
 void Execution::set_savepoint(Savepoint* savepoint) {
   savepoint_ = savepoint;
+  if (reserve_write_) EndReserveWrite();
   scopes_[1] =
       savepoint != nullptr && savepoint->may_span() ? KeyScope::kAll : KeyScopeOf(state_, true);
 }
@@ -411,7 +461,9 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   Call call(args, reply, environment_, ContextFor(request, command.flags));
   reply.BeginReply(environment_.memory);
   const bool wrote_before = std::exchange(wrote_, false);
+  script_ = outer;
   RunHandler(request, call);
+  script_ = nullptr;
   if (memory_.lacks()) [[unlikely]]
     OnRefusal(request, reply, wrote_);
   wrote_ = wrote_ || wrote_before;
@@ -452,7 +504,14 @@ std::string_view Execution::RefusalOf(const Command& command) {
   if (environment_.applying) return {};
   const Admission admission =
       admission_.Admit(command, running_->caller.stale, state_.monotonic_ms(), /*nested=*/true);
-  if (admission == Admission::kYes) return {};
+  if (admission == Admission::kYes) {
+    if (!eviction_.uses_reserve() || !SharesReserve(command) || running_->is_decided ||
+        transaction_kind_)
+      return {};
+    const auto args = running_->args;
+    const size_t bytes = BytesOf(args.subspan(2));  // Without the script's source.
+    return ReserveAllows(KindOf(*running_->command, args), bytes) ? "" : kOutOfMemoryError;
+  }
   const std::string_view refusal = RefusalText(admission);
   // The script itself was admitted, so a redirection means that it runs on a follower.
   return refusal.empty() ? kReadOnlyReplicaError : refusal;

@@ -47,6 +47,10 @@ class Execution final : private CommandRunner, private EffectLog {
   bool MayGrow(const Command& command) {
     return !growth_.Watches(command.flags) || growth_.Allows(command);
   }
+  // Whether a store's reserve has room for that kind of write. Ask before the write changes data.
+  bool ReserveAllows(WriteKind kind, size_t request_bytes);
+  // The commands of a transaction count as that kind, and the reserve refuses none of them.
+  void set_transaction_kind(std::optional<WriteKind> kind) { transaction_kind_ = kind; }
   AttemptBudget& memory() { return memory_; }
   // Not 0 if the last work has changed nothing for lack of memory, and can run again after
   // base::MemoryBudget::AwaitRoom. Clear it before the work.
@@ -114,6 +118,8 @@ class Execution final : private CommandRunner, private EffectLog {
   std::string LoadValues(const Request& request);
   Gate Refuse(const Request& request, std::string_view error, resp::Writer& reply);
   void RunHandler(const Request& request, Call& call);
+  void RunInReserve(const Request& request, Call& call);
+  void EndReserveWrite();
   void RunMetered(const Request& request, Call& call);
   void OnRefusal(const Request& request, resp::Writer& reply, bool has_written);
   void RunSampled(const Request& request, Call& call);
@@ -128,9 +134,17 @@ class Execution final : private CommandRunner, private EffectLog {
   CommandServices& services_;
   AttemptBudget memory_{state_.options().memory};
   GrowthMeter growth_{state_, eviction_, memory_};
+  StoreReserve reserve_;
+  std::optional<WriteKind> transaction_kind_;
+  struct ReserveWrite {
+    WriteKind kind;
+    uint64_t bytes_before;
+  };
+  std::optional<ReserveWrite> reserve_write_;  // Until its effect is certain.
   Call::Environment environment_;
   std::array<KeyScope, 2> scopes_;  // Indexed by Request::any_slot.
   const Request* running_ = nullptr;
+  const Request* script_ = nullptr;          // While `running_` is one of its commands.
   Flags added_flags_ = 0;                    // Until the running handler returns.
   bool wrote_ = false;                       // The running command has logged an effect.
   std::optional<WriteMeter> script_writes_;  // From the running script's first write or message.

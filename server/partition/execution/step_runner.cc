@@ -63,6 +63,22 @@ std::string_view WhyTooLarge(const PartitionCall& call, const EffectSize& size,
   return writes.Admit(size.likely, grows, entry_memory) ? "" : kNoMemoryForTransactionError;
 }
 
+// Returns the kind of a transaction that the reserve of a store has room for.
+std::optional<WriteKind> AdmitToReserve(const PartitionCall& call, const EffectSize& size,
+                                        Execution& execution) {
+  std::vector<WriteKind> kinds;
+  bool may_refuse = false;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command == nullptr || !step.command->Has(kWrite | kMayWrite)) continue;
+    kinds.push_back(KindOf(*step.command, ArgViews(step.args).span()));
+    may_refuse =
+        may_refuse || SharesReserve(*step.command) || step.command->Has(kMayWrite | kMayGrow);
+  }
+  const WriteKind kind = KindOfTransaction(std::move(kinds));
+  if (may_refuse && !execution.ReserveAllows(kind, size.likely)) return std::nullopt;
+  return kind;
+}
+
 // Returns the first step from `first` on that cannot be undone, or the number of steps.
 size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
   if (!call.session) return call.steps.size();
@@ -253,6 +269,13 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   Execution& execution = partition.execution();
   WriteMeter writes(partition.state(), partition.entry(), partition.eviction(), execution.memory());
   const EffectSize size = EffectSizeOf(call);
+  // It may reach the reserve only in its middle, and must not be refused there.
+  std::optional<WriteKind> kind = kEnteringReserve;
+  if (partition.eviction().uses_reserve()) kind = AdmitToReserve(call, size, execution);
+  if (!kind) {
+    writer.Error(kOutOfMemoryError);
+    return {};
+  }
   base::Reservation entry_memory;
   const std::string_view error = WhyTooLarge(call, size, partition.entry(), writes, entry_memory);
   if (!error.empty()) {
@@ -263,7 +286,9 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   }
   const size_t begin = out.size();
   writer.Array(call.steps.size() - conditions);
+  execution.set_transaction_kind(kind);
   const std::optional<Gate> gate = StepRunner(call, size, partition, writer, writes).Run();
+  execution.set_transaction_kind(std::nullopt);
   if (!gate) {
     call.session->Rewind();
     out.resize(begin);

@@ -166,6 +166,9 @@ std::string_view Participant::MakeRoom(size_t writes) {
   do {
     admission = partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms());
   } while (admission == Admission::kYes && writes-- > 1 && partition_.eviction().over_memory());
+  if (admission == Admission::kYes &&
+      !partition_.execution().ReserveAllows(kAcrossPartitions, /*request_bytes=*/0))
+    return kOutOfMemoryError;
   return RefusalText(admission);
 }
 

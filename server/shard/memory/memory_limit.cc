@@ -22,6 +22,12 @@ bool IsFarOver(const Partition& partition, uint64_t limit, const PartitionPlan& 
   return bytes > limit && bytes - limit > static_cast<uint64_t>(plan.reserve / 4);
 }
 
+// Whether the budget comes from maxmemory, and not from the limit of a process. Peers round it.
+bool IsMaxmemory(uint64_t budget, const Settings& settings) {
+  const auto maxmemory = static_cast<uint64_t>(settings.maxmemory);
+  return maxmemory != 0 && budget >= maxmemory - maxmemory / 32;
+}
+
 // A node can store its budget, or the room that it has made for large work. That room lowers the
 // budget, so a large write would otherwise be refused because of its own reservation.
 uint64_t StorableOnAllNodes(ShardLoop& loop) {
@@ -114,7 +120,8 @@ void MemoryLimit::SetAllowances() {
     host->partition().eviction().SetAllowance(
         {.bytes_max = limit,
          .growth_max = GrowthMax(limit, free_bytes),
-         .restored_bytes_max = limit == UINT64_MAX ? limit : limit + RestoreMarginOf(limit)});
+         .restored_bytes_max = limit == UINT64_MAX ? limit : limit + RestoreMarginOf(limit),
+         .reserve = ReserveOf(/*bytes=*/0, /*room=*/limit, limit)});
   }
 }
 
@@ -126,13 +133,26 @@ bool MemoryLimit::IsExhausted() const {
 // so the bound is for smaller peers. As in Redis, one command may exceed maxmemory.
 uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   const Settings& settings = loop_.settings();
-  const auto maxmemory = static_cast<uint64_t>(settings.maxmemory);
-  const bool is_maxmemory = maxmemory != 0 && budget >= maxmemory - maxmemory / 32;
-  if (!loop_.state().clustered() || budget == UINT64_MAX || is_maxmemory) return UINT64_MAX;
+  if (!loop_.state().clustered() || budget == UINT64_MAX || IsMaxmemory(budget, settings))
+    return UINT64_MAX;
   if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction ||
       settings.tiering == TieringMode::kYes)
     return std::max(budget, StorableOnAllNodes(loop_));
   return free_bytes + budget / 64;
+}
+
+// For a partition of `bytes`, whose fullest node has that much room within its budget. Any one of
+// the node's partitions may take the room below the reserve, but each has its part of the reserve.
+ReserveBounds MemoryLimit::ReserveOf(uint64_t bytes, uint64_t room, uint64_t budget) const {
+  const Settings& settings = loop_.settings();
+  if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction || budget == UINT64_MAX) return {};
+  const uint64_t partitions = UsesPlan() ? std::max<uint64_t>(own_.replicas.size(), 1) : 1;
+  const uint64_t size = ReserveBounds::SizeOf(budget);
+  const uint64_t end = bytes + Excess(room, size) + std::min(room, size) / partitions;
+  return {.begin = Excess(end, size / partitions),
+          .end = end,
+          .partitions = partitions,
+          .limits_groups = !IsMaxmemory(budget, settings)};
 }
 
 bool MemoryLimit::UsesPlan() const {
@@ -295,15 +315,16 @@ void MemoryLimit::Apply(const PartitionPlan& plan, PartitionHost& host, bool has
       std::min(plan.room, plan.reserve) + static_cast<int64_t>(RestoreMarginOf(least_budget_));
   // Many partitions must not each take the whole margin before the next plan.
   const uint64_t sharers = 1 + own_.replicas.size() / 4;
+  const auto room = static_cast<uint64_t>(std::max<int64_t>(plan.room, 0));
   const uint64_t cut = std::min(plan.cut, bytes - std::min(bytes, account.bytes_min));
   partition.eviction().SetAllowance(
       {.bytes_max = limit,
        .cut = cut,
        .others_make_room = plan.restores_reserve || finds_room,
-       .growth_max =
-           GrowthMax(least_budget_, static_cast<uint64_t>(std::max<int64_t>(plan.room, 0))),
+       .growth_max = GrowthMax(least_budget_, room),
        .restored_bytes_max = std::max(
-           limit, bytes + static_cast<uint64_t>(std::max<int64_t>(restorable, 0)) / sharers)});
+           limit, bytes + static_cast<uint64_t>(std::max<int64_t>(restorable, 0)) / sharers),
+       .reserve = ReserveOf(bytes, room, least_budget_)});
 }
 
 // Lets a partition grow at the cost of colder ones, as fast as its clients write.

@@ -43,6 +43,7 @@ class MemoryLimit {
   bool UsesPlan() const;
   bool IsExhausted() const;
   uint64_t GrowthMax(uint64_t budget, uint64_t free_bytes) const;
+  ReserveBounds ReserveOf(uint64_t bytes, uint64_t room, uint64_t budget) const;
   uint64_t FixedLimitOf(const PartitionHost& host) const;
   Account& AccountOf(const PartitionHost& host);
   void CountKeys();

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import socket
+from collections.abc import Iterator
 
 from . import resp
 
@@ -16,6 +17,28 @@ def memory_info(port: int) -> dict[str, int]:
     lines = resp.call_once(port, "INFO", "memory", "stats", timeout=120).decode().splitlines()
     fields = (line.partition(":") for line in lines)
     return {name: int(value) for name, _, value in fields if value.isdigit()}
+
+
+def dump_of(client: resp.Connection, value: bytes) -> bytes:
+    """Works in a full store too, because the script begins with a deletion."""
+    script = "redis.call('del', KEYS[1]) redis.call('set', KEYS[1], ARGV[1]) " \
+             "local dump = redis.call('dump', KEYS[1]) redis.call('del', KEYS[1]) return dump"
+    return bytes(client.call("EVAL", script, 1, "dumped", value))
+
+
+def fill_reserve(client: resp.Connection, keys: Iterator[bytes], value: bytes) -> list[bytes]:
+    """Fills a store that has refused one kind of write until it refuses all. Returns the keys that it has added."""
+    dump = dump_of(client, value)
+    added: list[bytes] = []
+    while batch := list(itertools.islice(keys, 1 + (64 << 10) // (len(value) + 500))):
+        client.send_all([("RESTORE", key, 0, dump) for key in batch])
+        added += [key for key in batch if client.read_or_error() == "OK"]
+        if not added:
+            break
+        client.send("SETNX", added[-1], "")
+        if client.read_or_error() != 0:
+            break
+    return added
 
 
 class Writer:

@@ -9,6 +9,7 @@ import values
 from fixture import MB, loop_cpu_ns
 from loomtools import resp
 from loomtools.deployment import Deployment
+from loomtools.memory_load import dump_of
 from loomtools.wait import poll, wait_until
 from values import KEY, KINDS
 
@@ -31,6 +32,7 @@ class FullNodes:
         self.client = clients[0]
         self.filler.call("SELECT", 1)
         self.fillers = 0
+        self.dump = dump_of(self.filler, b"a" * (FILLER_BYTES - 200))  # SET would not fill a store's reserve.
         self.held: tuple[str, int] | None = None
         self.built: tuple[int, Any] = 0, None
 
@@ -90,7 +92,7 @@ class FullNodes:
                 return
             numbers = range(self.fillers, self.fillers + min((free - room) // FILLER_BYTES, 128))
             self.fillers = numbers.stop
-            self.filler.send_all(("SET", number, b"a" * (FILLER_BYTES - 200), "EX", 1_000_000) for number in numbers)
+            self.filler.send_all(("RESTORE", number, 10**9, self.dump, "REPLACE") for number in numbers)
             if any([isinstance(self.filler.read_or_error(), resp.ReplyError) for _ in numbers]):
                 return
             free = self._free_bytes()

@@ -1,6 +1,7 @@
 """Sends commands that are harmless by themselves, but cost memory beside other work or later. No node may be killed."""
 
 import argparse
+import itertools
 import contextlib
 import socket
 import sys
@@ -8,6 +9,7 @@ import sys
 import fixture
 from fixture import MB
 from loomtools import resp
+from loomtools.memory_load import fill_reserve
 from loomtools.server import Server
 from loomtools.wait import wait_until
 from values import Command, element
@@ -28,7 +30,9 @@ def fill(node: Server, key_bytes: int, value_bytes: int) -> list[bytes]:
     while True:
         batch = [element(number, key_bytes) for number in range(len(keys), len(keys) + 500)]
         if not send(node, [("MSET", *(word for key in batch for word in (key, b"v" * value_bytes)))]):
-            return keys
+            with resp.Connection(node.port, timeout=120) as client:
+                more = (element(number, key_bytes) for number in itertools.count(len(keys)))
+                return keys + fill_reserve(client, more, b"v" * value_bytes)
         keys += batch
 
 

@@ -16,6 +16,7 @@ import fixture
 from fixture import MB
 from loomtools import resp
 from loomtools.container import limit_file_of
+from loomtools.memory_load import fill_reserve
 from loomtools.server import Server
 from loomtools.wait import wait_until
 from values import Command
@@ -65,6 +66,9 @@ class Nodes:
         expect(reply == "OK" or is_refusal(reply), True, f"the store takes a page or is full, but says {reply}")
         for first in range(0, self.bytes // 8000, 100):
             self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
+        with resp.Connection(self.servers[-1].port, timeout=self.options.timeout) as client:
+            keys = (f"{{{tag}}}reserve{number}".encode() for number in range(self.bytes // 8000))
+            fill_reserve(client, keys, b"p" * 8000)
 
     def follower(self) -> Server:
         return next(node for node in self.servers[:-1] if node.call("ROLE")[0] != b"master")

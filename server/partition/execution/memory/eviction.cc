@@ -42,6 +42,10 @@ bool Eviction::EvictSome() {
   return true;
 }
 
+void Eviction::CompressReserve() {
+  is_compressing_reserve_ = CompressTowards(state_.keyspace(), allowance_.reserve.begin);
+}
+
 bool Eviction::CutSome() {
   constexpr int kKeysMax = 64;
   if (state_.paused() || !state_.CanPropose()) return false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/partition/execution/key_notifier.h"
+#include "server/partition/execution/memory/store_reserve.h"
 #include "server/partition/execution/open_entry.h"
 #include "server/partition/execution/partition_state.h"
 #include "storage/keyspace/eviction.h"
@@ -21,6 +22,7 @@ class Eviction {
     bool others_make_room = false;     // So writes go on if nothing here can be evicted.
     uint64_t growth_max = UINT64_MAX;  // What all replicas can take from one command.
     uint64_t restored_bytes_max = 0;   // Up to this size it accepts RESTORE although it is full.
+    ReserveBounds reserve = {};
   };
 
   Eviction(PartitionState& state, OpenEntry& entry, KeyNotifier& notifier)
@@ -51,6 +53,13 @@ class Eviction {
   bool exhausted() const { return exhausted_; }
 
   bool over_memory() const { return state_.keyspace().charged_bytes() > allowance_.bytes_max; }
+  bool uses_reserve() const {
+    const uint64_t begin = allowance_.reserve.begin;
+    return begin != UINT64_MAX && state_.keyspace().charged_bytes() > begin;
+  }
+  // A store compresses what it can before its reserve refuses a write.
+  void CompressReserve();
+  bool is_compressing_reserve() const { return is_compressing_reserve_; }
   bool MayRestore() const {
     return !exhausted_ && state_.keyspace().charged_bytes() < allowance_.restored_bytes_max;
   }
@@ -74,6 +83,7 @@ class Eviction {
   Allowance allowance_;
   uint64_t budget_ = 0;
   bool exhausted_ = false;
+  bool is_compressing_reserve_ = false;
   std::function<void()> on_limit_;
   storage::EvictionPolicy policy_;
   size_t keys_at_once_ = 0;
