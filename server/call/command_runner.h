@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,6 +25,14 @@ struct Repetition {
   uint64_t random = 0;             // A generator's state.
   std::vector<std::string> times;  // The first replies of TIME.
   size_t times_used = 0;
+};
+
+// What one run of a function has changed in the variables of its library. Destroying it keeps that.
+class VariableChange {
+ public:
+  virtual ~VariableChange() = default;
+  // Takes the change back, unless a later one is in effect, which may build on it.
+  virtual void Undo() = 0;
 };
 
 class CommandRunner {
@@ -52,6 +61,8 @@ class CommandRunner {
   virtual bool IsAbandoned() = 0;
   // SCRIPT KILL or FUNCTION KILL has ended the running script, which must not start again.
   virtual void OnKilled() {}
+  // If the outer command is discarded, the runner undoes the change.
+  virtual void HoldVariables(std::unique_ptr<VariableChange> change) = 0;
   // Null unless the script may run several times.
   virtual Repetition* repetition() { return nullptr; }
   // This thread's script engine, or null.

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "server/call/call.h"
+#include "server/call/command_runner.h"
 #include "server/call/errors.h"
 #include "server/scripting/compile.h"
 #include "server/scripting/lua_errors.h"
@@ -15,6 +16,7 @@
 #include "server/scripting/register_function.h"
 #include "server/scripting/sandbox.h"
 #include "server/scripting/to_reply.h"
+#include "server/scripting/variable_journal.h"
 
 namespace server::scripting {
 namespace {
@@ -41,7 +43,37 @@ void PushArray(lua_State* lua, std::span<const std::string_view> values) {
 struct Interpreter::State {
   Random random;
   LuaMemory memory;
+  VariableJournal variables;
   LuaState lua = NewState(random, memory);
+};
+
+class Interpreter::Change final : public VariableChange {
+ public:
+  Change(Interpreter& interpreter, int record, size_t bytes_before)
+      : interpreter_(interpreter),
+        alive_(interpreter.lifetime_.token()),
+        record_(record),
+        bytes_before_(bytes_before),
+        number_(++interpreter.changes_in_effect_) {}
+  ~Change() override {
+    if (alive_) interpreter_.Release(record_);
+  }
+
+  void Undo() override {
+    if (!alive_ || interpreter_.changes_in_effect_ != number_ || interpreter_.run_ != nullptr)
+      return;
+    --interpreter_.changes_in_effect_;
+    VariableJournal::Restore(interpreter_.state_->lua.get(), record_);
+    interpreter_.Release(std::exchange(record_, LUA_NOREF));
+    interpreter_.EndWork(bytes_before_);  // What the run has stored is garbage now.
+  }
+
+ private:
+  Interpreter& interpreter_;
+  const base::Lifetime::Token alive_;
+  int record_;
+  const size_t bytes_before_;
+  const uint64_t number_;
 };
 
 Interpreter::Interpreter(Kind kind, Host* host) : kind_(kind), host_(host), caller_(host) {
@@ -77,7 +109,7 @@ void Interpreter::Release(int function) {
 }
 
 void Interpreter::Forget() {
-  assert(run_ == nullptr);
+  assert(kind_ == Kind::kScript && run_ == nullptr);
   Open();
 }
 
@@ -142,6 +174,7 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
     lua_pop(lua, 1);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, function);
   } else {
+    state_->variables.Begin(lua);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, function);
     PushArray(lua, keys);
     PushArray(lua, args);
@@ -163,10 +196,19 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
   lua_settop(lua, 0);
   run_ = nullptr;
   if (std::exchange(takes_long_, false)) host_->OnEnded();
+  const std::optional<int> record =
+      kind_ == Kind::kFunction ? state_->variables.End(lua) : std::nullopt;
   EndWork(bytes_before);
+  if (record) HandOverChange(run, *record, bytes_before);
   // Collect incrementally, to avoid one long pause.
   constexpr int kRunsPerStep = 50;
   if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
+}
+
+void Interpreter::HandOverChange(const scripting::Run& run, int record, size_t bytes_before) {
+  auto change = std::make_unique<Change>(*this, record, bytes_before);
+  if (run.elsewhere) return change->Undo();
+  run.call.runner()->HoldVariables(std::move(change));
 }
 
 void Interpreter::OnSuspended() {

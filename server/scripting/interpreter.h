@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,6 +12,7 @@
 #include <tl/expected.hpp>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/memory_budget.h"
 #include "server/scripting/caller.h"
 #include "server/scripting/function_set.h"
@@ -50,7 +52,8 @@ class Interpreter {
                                                           base::BudgetRef budget);
 
   // Calls the function and replies with its result. A script gets `keys` and `args` as the globals
-  // KEYS and ARGV. A library function gets them as arguments.
+  // KEYS and ARGV. A library function gets them as arguments. If it changes its library's
+  // variables, the command's runner gets that change.
   void Run(scripting::Run& run, int function, std::span<const std::string_view> keys,
            std::span<const std::string_view> args);
 
@@ -72,6 +75,7 @@ class Interpreter {
 
  private:
   struct State;
+  class Change;
 
   static void OnHook(lua_State* lua, lua_Debug* at);
   void CheckLoading(lua_State* lua) const;
@@ -79,6 +83,7 @@ class Interpreter {
   void Open();
   void EndWork(size_t bytes_before);
   void ReplyFailure(const scripting::Run& run);
+  void HandOverChange(const scripting::Run& run, int record, size_t bytes_before);
 
   const Kind kind_;
   Host* const host_;
@@ -92,6 +97,8 @@ class Interpreter {
   std::vector<std::string_view> args_;
   std::vector<std::string> numbers_;
   std::string reply_;
+  uint64_t changes_in_effect_ = 0;  // Of the libraries' variables.
+  base::Lifetime lifetime_;
 };
 
 }  // namespace server::scripting

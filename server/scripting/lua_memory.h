@@ -10,6 +10,8 @@ struct lua_State;
 
 namespace server::scripting {
 
+class VariableJournal;
+
 class LuaMemory {
  public:
   static constexpr size_t kBytesMax = 1 << 30;  // Garbage included.
@@ -28,12 +30,16 @@ class LuaMemory {
   size_t used() const { return used_; }
   // Whether the last script has left so much garbage that the next one could fail.
   bool TakeNeedsCollection();
+  // It is here because a Lua state leads to its allocator in the fewest steps.
+  VariableJournal* journal() const { return journal_; }
+  void set_journal(VariableJournal* journal) { journal_ = journal; }
 
  private:
   bool MayGrow(size_t old_size, size_t size);
 
   base::BudgetRef budget_ = base::kUnlimitedMemory;
   base::Reservation reservation_{budget_, base::MemoryUse::kRetry};
+  VariableJournal* journal_ = nullptr;
   size_t free_bytes_ = 0;
   size_t used_ = 0;
   bool limited_ = false;

@@ -1,5 +1,7 @@
 #include "server/scripting/read_only.h"
 
+#include "server/scripting/variable_journal.h"
+
 namespace server::scripting {
 namespace {
 
@@ -41,6 +43,11 @@ int Refuse(lua_State* lua) {
   if (!PushSlot(lua, 1, kReal)) return CallOriginal(lua);
   lua_pushstring(lua, kRefusal);
   return lua_error(lua);
+}
+
+int SetMetatable(lua_State* lua) {
+  if (VariableJournal* journal = VariableJournal::Of(lua)) journal->BeforeSetMetatable(lua, 1);
+  return Refuse(lua);
 }
 
 // Its upvalue is our `next`.
@@ -102,7 +109,7 @@ void ReplaceTableFunctions(lua_State* lua) {
   Replace(lua, "next", LookThrough);
   Replace(lua, "rawget", LookThrough);
   Replace(lua, "rawset", Refuse);
-  Replace(lua, "setmetatable", Refuse);
+  Replace(lua, "setmetatable", SetMetatable);
   Replace(lua, "getmetatable", GetMetatable);
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, Pairs, 1);

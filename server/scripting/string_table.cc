@@ -9,22 +9,9 @@
 #include <new>
 #include <string_view>
 
+#include "server/scripting/lua_layout.h"
+
 namespace server::scripting {
-
-static_assert(std::string_view(LUA_RELEASE) == "Lua 5.1.5",
-              "the layouts below are of this release");
-
-// TString of lobject.h. The string's bytes and a zero follow it.
-struct InternedString {
-  InternedString* next;
-  uint8_t type;
-  uint8_t marks;  // Of the garbage collector.
-  uint8_t reserved_word;
-  uint32_t hash;
-  size_t size;
-
-  char* bytes() { return reinterpret_cast<char*>(this + 1); }
-};
 
 // Internal functions of lmem.c and lstring.c. The first raises a Lua error instead of failing.
 void* ReallocateInLua(lua_State* lua, void* block, size_t old_size,
@@ -35,33 +22,6 @@ InternedString* InternString(lua_State* lua, const char* bytes,
                              size_t size) __asm__("__wrap_luaS_newlstr");
 
 namespace {
-
-// The first members of global_State in lstate.h.
-struct GlobalStateHead {
-  InternedString** buckets;
-  uint32_t string_count;
-  int bucket_count;  // A power of two.
-  lua_Alloc allocate;
-  void* allocator_data;
-  uint8_t current_white;
-};
-
-// The first members of lua_State in lstate.h.
-struct ThreadHead {
-  void* next;
-  uint8_t type;
-  uint8_t marks;
-  uint8_t status;
-  void* top;
-  void* base;
-  GlobalStateHead* global;
-};
-
-constexpr uint8_t kWhiteMarks = 3;  // WHITEBITS of lgc.h
-
-GlobalStateHead& GlobalStateOf(lua_State* lua) {
-  return *reinterpret_cast<ThreadHead*>(lua)->global;
-}
 
 // The hash decides the order of `pairs` and `cjson.encode`, so plausible table keys get the hash of
 // Redis 7.0. That takes a few cycles for each byte, which is too slow for large values.

@@ -499,6 +499,10 @@ bool Execution::ReplicasMayHold(size_t more_bytes) {
 
 bool Execution::IsAbandoned() { return savepoint_ != nullptr && savepoint_->abandoned(); }
 
+void Execution::HoldVariables(std::unique_ptr<VariableChange> change) {
+  if (savepoint_ != nullptr) savepoint_->variables().Add(std::move(change));
+}
+
 std::string_view Execution::RefusalOf(const Command& command) {
   assert(running_ != nullptr);
   if (environment_.applying) return {};

@@ -110,6 +110,7 @@ class Execution final : private CommandRunner, private EffectLog {
   void WantSlot(uint16_t slot) override { wanted_slot_ = slot; }
   bool MayRun(const Command& command, std::span<const std::string_view> args) override;
   bool IsAbandoned() override;
+  void HoldVariables(std::unique_ptr<VariableChange> change) override;
   scripting::Engine* scripts() override { return services_.scripts(); }
 
   Call::Context ContextFor(const Request& request, Flags flags);

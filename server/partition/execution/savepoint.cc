@@ -53,6 +53,7 @@ bool Savepoint::IsHere(std::string_view key) {
 
 void Savepoint::Keep() {
   End();
+  variables_.Keep();
   for (const auto& [database, key] : watched_)
     partition_.watches().list().KeyChanged(database, key);
   ran_.Report(partition_.services());
@@ -62,6 +63,7 @@ void Savepoint::Keep() {
 void Savepoint::Undo() {
   const bool has_changed = !changed_->empty();
   changed_->Undo();
+  variables_.Undo();
   End();
   partition_.state().key_counts() = counts_;
   partition_.notifier().DropEventsFrom(notifications_);

@@ -14,6 +14,7 @@
 
 #include "server/partition/execution/held_counts.h"
 #include "server/partition/execution/held_messages.h"
+#include "server/partition/execution/held_variables.h"
 #include "storage/keyspace/undo_log.h"
 
 namespace server {
@@ -29,6 +30,7 @@ class Savepoint {
   void OnWatchedChange(int database, std::string_view key);
   HeldMessages& messages() { return messages_; }
   HeldCounts& ran() { return ran_; }
+  HeldVariables& variables() { return variables_; }
 
   // Whether a script's command may run here. If not, the call is abandoned.
   bool MayRun(const Command& command, std::span<const std::string_view> args);
@@ -54,6 +56,7 @@ class Savepoint {
   std::optional<storage::UndoLog> changed_;
   HeldMessages messages_;
   HeldCounts ran_;
+  HeldVariables variables_;
   std::set<std::pair<int, std::string>> watched_;
   std::optional<uint16_t> wanted_slot_;
   bool has_used_key_ = false;

@@ -287,6 +287,7 @@ void Workspace::AddEffects(std::string_view reply, const Carry* carry) {
 }
 
 void Workspace::Publish() {
+  variables_.Keep();
   messages_.Publish();
   ran_.Report(env_.services);
   env_.services.OnLookups(counts_.hits, counts_.misses);

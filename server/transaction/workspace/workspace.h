@@ -1,5 +1,5 @@
-// One run of some calls at their coordinator. Nothing outside changes until Publish, so it can be
-// discarded.
+// One run of some calls at their coordinator. It can be discarded until Publish: nothing outside
+// changes but the variables of function libraries, and the destructor takes that back.
 //
 // Commands run on copies of small values, and as operations on large ones. A run that lacks a key
 // or the result of an operation goes on with a guess, to find more of what it needs.
@@ -7,17 +7,20 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/call/attempt_budget.h"
 #include "server/call/errors.h"
 #include "server/partition/execution/held_counts.h"
 #include "server/partition/execution/held_messages.h"
+#include "server/partition/execution/held_variables.h"
 #include "server/sampling/held_uses.h"
 #include "server/transaction/workspace/effect_splitter.h"
 #include "server/transaction/workspace/key_fetcher.h"
@@ -73,6 +76,8 @@ class Workspace final : private CommandRunner,
 
   ByPartition<Work> TakeWork() { return splitter_.Take(); }
   const std::vector<RelayedValue>& relayed() const { return splitter_.relayed(); }
+  // Call it at once if the run cannot commit, before other calls see what its functions have left.
+  void UndoVariables() { variables_.Undo(); }
   // Sends the messages, and counts the commands.
   void Publish();
 
@@ -113,6 +118,9 @@ class Workspace final : private CommandRunner,
   void WantSlot(uint16_t /*slot*/) override {}
   bool MayRun(const Command&, std::span<const std::string_view>) override { return !IsAbandoned(); }
   bool IsAbandoned() override;
+  void HoldVariables(std::unique_ptr<VariableChange> change) override {
+    variables_.Add(std::move(change));
+  }
   Repetition* repetition() override { return &conditions_.repetition; }
   scripting::Engine* scripts() override {
     return conditions_.engine != nullptr ? conditions_.engine : env_.services.scripts();
@@ -144,6 +152,7 @@ class Workspace final : private CommandRunner,
   HeldMessages messages_;
   HeldCounts ran_;
   HeldUses uses_;
+  HeldVariables variables_;
   std::vector<uint64_t> ticks_;  // For each call that has run.
   Progress progress_;
   bool has_guessed_ = false;

@@ -38,7 +38,7 @@ class Pace {
   void OnValuesReplaced() { best_ = 0; }
 
   // Each run of a script gets further than the last, unless it depends on something that changes
-  // between runs, such as a library's variable. Its operations then never get their results.
+  // between runs, such as os.clock. Its operations then never get their results.
   bool needs_copies() const { return stalls_ >= 4; }
   bool is_hopeless() const { return stalls_ >= 500; }
 
@@ -112,7 +112,10 @@ class WorkspacePlan final : public Plan {
     return next;
   }
 
-  void OnFailed(std::span<const uint32_t> /*partitions*/) override { EndWaitingRun(); }
+  void OnFailed(std::span<const uint32_t> /*partitions*/) override {
+    EndWaitingRun();
+    if (workspace_) workspace_->UndoVariables();
+  }
   void OnCommitted() override { workspace_->Publish(); }
   bool needs_replies() const override { return false; }
   std::string Reply(ByPartition<std::vector<std::string>> /*replies*/) override {
@@ -172,7 +175,23 @@ class WorkspacePlan final : public Plan {
       if (!StartWaitingRun()) return RunCalls();
     }
     fiber_->Resume();
-    if (fiber_->ended()) EndWaitingRun();
+    if (!fiber_->ended()) return;
+    EndWaitingRun();
+    if (!MayCommit() || !CallsFunctions()) return;
+    // The engine of a waiting run has variables of its own, so that run has served only to fetch.
+    workspace_.emplace(sequence_, env_, *fetcher_, conditions_, budget_);
+    RunCalls();
+  }
+
+  bool MayCommit() const { return !workspace_->lacks() && workspace_->error().empty(); }
+
+  bool CallsFunctions() const {
+    const auto is_function = [](const PartitionCall::Step& step) {
+      return step.command != nullptr && step.command->verb() == Verb::kRunFunction;
+    };
+    return std::ranges::any_of(sequence_.calls, [&](const PartitionCall* call) {
+      return std::ranges::any_of(call->steps, is_function);
+    });
   }
 
   // Later runs take no more calls than this one, so that they find no more to fetch.
@@ -189,6 +208,7 @@ class WorkspacePlan final : public Plan {
       if (ran.is_last || reply_bytes > kReplyBytesMax || ReadTicks() - began > kTicksMax)
         calls_max_ = i + 1;
     }
+    if (!MayCommit()) workspace_->UndoVariables();
   }
 
   bool StartWaitingRun() {

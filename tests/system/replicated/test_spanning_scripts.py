@@ -139,7 +139,7 @@ class Scripts(Spanning):
 
     def test_a_function_that_differs_in_each_run_ends(self) -> None:
         self.client.call("RPUSH", A, *range(5000))
-        library = ("#!lua name=counting\nlocal n = 0 local function fresh() n = n + 1 return n end"
+        library = ("#!lua name=counting\nlocal function fresh() return os.clock() end"
                    " redis.register_function('push', function(keys) return redis.call('rpush', keys[1], fresh()) end)"
                    " redis.register_function('name', function() return redis.call('incr', 'key' .. fresh()) end)")
         self.client.call("FUNCTION", "LOAD", library)

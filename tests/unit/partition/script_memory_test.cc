@@ -1,6 +1,7 @@
 // Scripts under a small memory budget, and the eviction of their sources.
 #include <doctest/doctest.h>
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,30 @@ struct ScriptedLeader {
   std::string Eval(const std::string& source) { return Run({"EVAL", source, "0"}); }
   std::string EvalSha(const std::string& source) {
     return Run({"EVALSHA", std::string(scripting::Digest(source).hex()), "0"});
+  }
+
+  void LoadLibrary(const std::string& code) {
+    const auto loaded = engine.functions().Read("#!lua name=library\n" + code,
+                                                scripting::kStoredLoadingMax, budget);
+    REQUIRE_MESSAGE(loaded, (loaded ? "" : loaded.error()));
+    scripting::FunctionSet set;
+    REQUIRE(set.Add({*loaded}, /*replace=*/false) == "");
+    functions.Set(std::make_shared<const scripting::FunctionSet>(set));
+  }
+  // The command finds no memory at first, so that it is undone and runs again.
+  std::string RunTwice(const std::vector<std::string>& args) {
+    budget.held_bytes = budget.bytes_max;
+    const auto reply = Submit(args);
+    Advance();
+    REQUIRE(*reply == "");
+    budget.held_bytes = 0;
+    Advance();
+    return *reply;
+  }
+  void Advance() {
+    node.host->deferred().Tick(node.host->partition().monotonic_ms());
+    node.host->Flush();
+    node.Acknowledge();
   }
 
   FixedBudget budget{8 << 20};
@@ -106,16 +131,74 @@ TEST_CASE("script memory: a script waits for room, takes effect once, and is not
   const auto script =
       leader.Submit({"EVAL", "redis.call('incr', '{k}n') return #redis.call('get', '{k}')", "0"});
   const auto later = leader.Submit({"INCR", "{k}n"});
-  const auto advance = [&leader] {
-    leader.node.host->deferred().Tick(leader.node.host->partition().monotonic_ms());
-    leader.node.host->Flush();
-    leader.node.Acknowledge();
-  };
-  advance();
+  leader.Advance();
   CHECK(*script + *later == "");
   leader.budget.held_bytes = 0;
-  advance();
+  leader.Advance();
   CHECK(*script + *later == ":500000\r\n:2\r\n");
+}
+
+TEST_CASE("script memory: a function that runs again changes its library's variables once") {
+  const std::string head = R"(
+    local n, t, meta = 0, {1, 2, 3, name = 'a', inner = {count = 0}}, {}
+    local function add(by) n = n + by end
+    local function later() return function() return function() n = n + 1 end end end
+    local kept = add
+    local function show(value)
+      if type(value) ~= 'table' then return type(value) == 'function' and 'f' or tostring(value) end
+      local parts = {}
+      for key, each in pairs(value) do parts[#parts + 1] = show(key) .. '=' .. show(each) end
+      table.sort(parts)
+      return '{' .. table.concat(parts, ',') .. '}' .. show(getmetatable(value))
+    end
+    redis.register_function('f', function() )";
+  const std::string tail = R"(
+      redis.call('get', '{k}')
+      return n .. show(t) .. show(meta)
+    end))";
+  for (const char* change : {
+           "n = n + 1",
+           "add(1) n = n * 2 add(3)",
+           "later()()()",
+           "pcall(add, 1) table.sort({2, 1}, function(a, b) add(1) return a < b end)",
+           "coroutine.wrap(function() add(1) t[1] = t[1] + 1 coroutine.yield() end)()",
+           "kept(1) local own = n kept = function() own = own + 5 n = own end",
+           "t.inner.count = t.inner.count + 1",
+           "t = {t}",
+           "t.name = not t.name and 'b' or nil",
+           "table.insert(t, 1, #t) rawset(t, 'size', #t)",
+           "n = n + table.remove(t, 1)",
+           "n = n + t[1] table.sort(t, function(a, b) return (a + n) % 3 < (b + n) % 3 end)",
+           "for i = 1, 40 do t[i .. show(t[1])] = t.name end t[1] = t[1] + 1 t.name = t.name .. 1",
+           "setmetatable(t, {getmetatable(t)})",
+           "n = n + (t.none or 1) setmetatable(t, meta) meta.__index = {none = n}",
+           "local old = t.inner.count t.inner = nil collectgarbage() t.inner = {count = old + 1}",
+           "for i = 1, 200 do t[2] = {t[2] ~= 2 and t[2][1] + 1 or 0} collectgarbage('step') end",
+       }) {
+    CAPTURE(change);
+    ScriptedLeader once;
+    ScriptedLeader twice;
+    for (ScriptedLeader* leader : {&once, &twice}) {
+      leader->LoadLibrary(head + change + tail);
+      leader->Run({"SET", "{k}", std::string(500'000, 'x')});
+    }
+    for (int call = 0; call < 3; ++call) {
+      const std::string expected = once.Run({"FCALL", "f", "0"});
+      REQUIRE_MESSAGE(expected.starts_with('$'), expected);
+      CHECK(twice.RunTwice({"FCALL", "f", "0"}) == expected);
+    }
+  }
+}
+
+TEST_CASE("script memory: a function that gets OOM leaves nothing in its library's variables") {
+  ScriptedLeader leader;
+  leader.LoadLibrary(R"(
+    local t = {0}
+    redis.register_function('grow', function() for i = 1, 1e9 do t[i] = {} end end)
+    redis.register_function('count', function() for i = 1, 1e6 do t[1] = t[1] + #t end return t end))");
+  CHECK(leader.Run({"FCALL", "grow", "0"}).starts_with("-OOM "));
+  CHECK(leader.engine.functions().memory_bytes() < 1 << 20);
+  CHECK(leader.Run({"FCALL", "count", "0"}) == "*1\r\n:1000000\r\n");
 }
 
 TEST_CASE("command memory: an entry that exceeds the memory is not delivered") {

@@ -96,6 +96,13 @@ class TwoPartitions final : public CommandServices {
       REQUIRE_FALSE(reply.starts_with('-'));
     }
   }
+  void LoadLibrary(const std::string& code) {
+    const auto loaded = engine_.functions().Read(
+        "#!lua name=library\n" + code, scripting::kStoredLoadingMax, base::kUnlimitedMemory);
+    scripting::FunctionSet set;
+    REQUIRE(set.Add({loaded.value()}, /*replace=*/false) == "");
+    functions_.Set(std::make_shared<const scripting::FunctionSet>(set));
+  }
   void Pass(uint64_t ms) {
     const uint64_t until_ms = hosts[0].now_ms + ms;
     for (HostFixture& each : hosts) {

@@ -155,6 +155,57 @@ TEST_CASE("workspace: a waiting script that loses its locks starts again") {
   CHECK(cluster.cost.retries == 1);
 }
 
+TEST_CASE("workspace: only the run that commits changes the variables of a library") {
+  TwoPartitions cluster;
+  cluster.LoadLibrary(R"(
+    local n = 0
+    redis.register_function('count', function(keys, args)
+      n = n + 1
+      local key = 'link0'
+      for i = 1, args[1] do key = redis.call('get', key) end
+      redis.call('set', 'a', key)
+      redis.call('set', 'b' .. n, n)
+      return n
+    end))");
+  AddChain(cluster, 200);
+  const auto count = [](size_t links) {
+    const std::string number = std::to_string(links);
+    const std::string_view args[] = {"fcall", "count", "2", "a", "b", number};
+    return CallOf(*FindCommand("fcall"), args, 0, 2);
+  };
+  SUBCASE("after guesses") {
+    for (const char* reply : {":1\r\n", ":2\r\n", ":3\r\n"}) {
+      CHECK(cluster.Run(count(3)) == reply);
+      CHECK(cluster.cost.runs > 3);
+    }
+  }
+  SUBCASE("after waits") {
+    for (const char* reply : {":1\r\n", ":2\r\n", ":3\r\n"}) {
+      CHECK(cluster.Run(count(200)) == reply);
+      CHECK(cluster.cost.runs < 50);
+    }
+  }
+  SUBCASE("in a transaction") {
+    PartitionCall both = count(1);
+    both.transaction = true;
+    both.steps.push_back(count(3).steps.front());
+    CHECK(cluster.Run(both) == "*2\r\n:1\r\n:2\r\n");
+  }
+  SUBCASE("after it has lost its locks") {
+    cluster.before_round = [&cluster] {
+      if (cluster.cost.rounds == 2) cluster.Pass(10'000);
+    };
+    CHECK(cluster.Run(count(0)) == ":1\r\n");
+    CHECK(cluster.cost.retries == 1);
+  }
+  SUBCASE("beside other calls") {
+    std::vector<std::string> counts(4);
+    for (size_t i = 0; i < counts.size(); ++i) cluster.Send(count(i), counts[i]);
+    cluster.Settle();
+    CHECK(counts == Words{":1\r\n", ":2\r\n", ":3\r\n", ":4\r\n"});
+  }
+}
+
 TEST_CASE("workspace: locks last while the coordinator makes progress elsewhere") {
   TwoPartitions cluster;
   for (int i = 0; i < 30; ++i)
