@@ -86,7 +86,6 @@ enum Flag : Flags {
 enum class Verb : uint8_t {
   kPlain,
   kSetString,    // SET, whose options decide whether its reply is known in advance.
-  kTrim,         // It removes any number of elements, and returns none.
   kSparesValue,  // It replaces the values of its keys, or uses only their heads.
   kRestore,      // Like kSparesValue. It may exceed the limit of a store by a little.
   kMeasure,      // It replies with the length of a value.

@@ -65,43 +65,11 @@ inline void ReplyLength(Call& call, storage::Type type) {
   call.reply.Integer(item != nullptr ? static_cast<int64_t>(item->known_length()) : 0);
 }
 
-// The elements that a command is about to remove. Each is copied in turn, and an undo log keeps
-// all.
-class Removal {
- public:
-  // Returns true, to serve as a visitor.
-  bool Add(std::string_view element) {
-    constexpr size_t kFramingBytes = 16;
-    ++count_;
-    bytes_ += element.size() + kFramingBytes;
-    longest_ = std::max(longest_, element.size());
-    return true;
-  }
-  // For neighbours in a list, which an undo log keeps in one string.
-  void AddToRange(std::string_view element) {
-    ++in_ranges_;
-    Add(element);
-  }
-  size_t bytes() const { return bytes_; }  // As bulk strings.
-  // Returns false after an error reply. A list needs no `collection`: its readers keep whole
-  // blocks.
-  bool Check(Call& call, const void* collection = nullptr) const {
-    size_t kept =
-        call.keyspace().has_undo_log() ? bytes_ + (count_ - in_ranges_) * kElementOverheadBytes : 0;
-    // The removal frees as much, and a full store must run it. So the copy may pass the limit.
-    if (base::BudgetRef memory = call.memory();
-        kept > base::kUnreservedBytes && memory.may_refuse() && kept <= memory.limit_bytes() / 6 &&
-        base::MayAllocate(memory, base::MemoryUse::kReplica, kept))
-      kept = 0;
-    return call.MayUse(longest_ + kept + BytesToPreserve(call.keyspace(), collection, count_));
-  }
-
- private:
-  size_t count_ = 0;
-  size_t in_ranges_ = 0;
-  size_t bytes_ = 0;
-  size_t longest_ = 0;
-};
+// Bounds the size of an element in a reply.
+constexpr size_t BulkBytesOf(std::string_view element) {
+  constexpr size_t kFramingBytes = 16;
+  return element.size() + kFramingBytes;
+}
 
 struct ResultKind {
   storage::Type type;

@@ -47,8 +47,16 @@ void BlockList::InsertBlock(size_t at, Packed block) {
   }
 }
 
-void BlockList::EraseBlocks(size_t first, size_t last, size_t index) {
-  const auto erased = views_.empty() ? nullptr : std::make_shared<std::vector<Packed>>();
+void BlockList::SplitBlock(Spot spot) {
+  Packed tail;
+  ChangeBlock(spot.block, [&](Packed& block) {
+    tail = block.SplitOff(block.At(spot.index), block.count() - spot.index);
+  });
+  InsertBlock(spot.block + 1, std::move(tail));
+}
+
+void BlockList::EraseBlocks(size_t first, size_t last, size_t index, const SharedBlocks& erased) {
+  if (erased) erased->reserve(last - first);
   for (size_t i = first; i < last; ++i) {
     block_sizes_.Remove(blocks_[i].memory_bytes());
     Packed dropped = std::move(blocks_[i]);
@@ -148,11 +156,7 @@ void BlockList::InsertBefore(size_t index, std::string_view element, BlockLimits
   }
   size_t before = spot.block;  // The element goes to this block's end.
   if (spot.index > 0) {
-    Packed tail;
-    ChangeBlock(before, [&](Packed& block) {
-      tail = block.SplitOff(position, block.count() - spot.index);
-    });
-    InsertBlock(before + 1, std::move(tail));
+    SplitBlock(spot);
     if (HasCapacity(blocks_[before], element, limits)) {
       return ChangeBlock(before, [&](Packed& block) { block.PushBack(packed); });
     }
@@ -187,7 +191,48 @@ void BlockList::Erase(size_t first, size_t count) {
     views_.Notify(&ListView::OnErase, end - count, count, blocks_[last].begin());
     ChangeBlock(last, [&](Packed& block) { block.Erase(block.begin(), block.At(count), count); });
   }
-  if (last > spot.block) EraseBlocks(spot.block, last, first);
+  if (last == spot.block) return;
+  EraseBlocks(spot.block, last, first,
+              views_.empty() ? nullptr : std::make_shared<std::vector<Packed>>());
+}
+
+BlockList::Taken BlockList::TakeWholeBlocks(size_t first, size_t count) {
+  assert(count > 0 && first + count <= size_);
+  const Spot spot = Find(first);
+  Taken taken{.index = first};
+  size_t begin = spot.block;
+  if (spot.index > 0) taken.index += blocks_[begin++].count() - spot.index;
+  size_t end = begin;
+  while (end < blocks_.size() && taken.index + taken.count + blocks_[end].count() <= first + count)
+    taken.count += blocks_[end++].count();
+  if (end == begin) return {};
+  size_ -= taken.count;
+  taken.blocks = std::make_shared<std::vector<Packed>>();
+  EraseBlocks(begin, end, taken.index, taken.blocks);
+  return taken;
+}
+
+void BlockList::PutBack(const Taken& taken) {
+  assert(taken.index <= size_);
+  for (size_t i = 0; i < taken.count && !views_.empty(); ++i)
+    views_.Notify(&ListView::OnInsert, taken.index + i);
+  size_t at = blocks_.size();
+  if (taken.index < size_) {
+    const Spot spot = Find(taken.index);
+    if (spot.index > 0) SplitBlock(spot);
+    at = spot.block + (spot.index > 0 ? 1 : 0);
+  }
+  size_ += taken.count;
+  std::vector<Packed>& blocks = *taken.blocks;
+  const auto block = [&, is_shared = taken.blocks.use_count() > 1](size_t i) {
+    return is_shared ? blocks[i].Clone() : std::move(blocks[i]);
+  };
+  // Either end takes one block after another without moving the rest.
+  if (taken.index == 0) {
+    for (size_t i = blocks.size(); i > 0; --i) InsertBlock(head_, block(i - 1));
+  } else {
+    for (size_t i = 0; i < blocks.size(); ++i) InsertBlock(at + i, block(i));
+  }
 }
 
 size_t BlockList::memory_bytes() const {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,9 @@ struct BlockLimits {
   size_t entries;
 };
 
+// Blocks that have left a list. Its views and its journal share them.
+using SharedBlocks = std::shared_ptr<std::vector<Packed>>;
+
 class BlockList {
  public:
   struct Spot {
@@ -48,6 +52,17 @@ class BlockList {
   void InsertBefore(size_t index, std::string_view element, BlockLimits limits);
   void Replace(size_t index, std::string_view element, BlockLimits limits);
   void Erase(size_t first, size_t count);  // At least one element, and all within the list.
+
+  struct Taken {
+    size_t index = 0;  // Of the first element.
+    size_t count = 0;  // Of elements.
+    SharedBlocks blocks = nullptr;
+  };
+  // Erases the blocks that lie wholly within these elements, which may be none, and returns them.
+  Taken TakeWholeBlocks(size_t first, size_t count);
+  // It copies the blocks only if a view has yet to read them.
+  void PutBack(const Taken& taken);
+
   uint64_t Defragment(uint64_t cursor, Mover& mover);  // See mover.h.
 
  private:
@@ -55,7 +70,9 @@ class BlockList {
   void PushFront(std::string_view element, BlockLimits limits);
   void PushBack(std::string_view element, BlockLimits limits);
   void InsertBlock(size_t at, Packed block);
-  void EraseBlocks(size_t first, size_t last, size_t index);  // Of their first element.
+  void SplitBlock(Spot spot);  // The element becomes the first of the next block.
+  // `index` is that of their first element. `erased` gets them. It may be null if there is no view.
+  void EraseBlocks(size_t first, size_t last, size_t index, const SharedBlocks& erased);
   // Changes one block and updates the memory count.
   template <typename Change>
   void ChangeBlock(size_t at, Change change);

@@ -1,7 +1,8 @@
 // The steps that take back changes to one value, in an arena that someone else owns.
 //
 // A large collection points to a journal while an UndoLog (storage/keyspace/undo_log.h) covers a
-// change to it. Each function that changes the collection then adds the step that reverses it.
+// change to it. Each function that changes the collection then adds the step that reverses it. A
+// step takes over the blocks or nodes that were removed, so deleting needs no memory for copies.
 #pragma once
 
 #include <memory>

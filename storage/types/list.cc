@@ -153,21 +153,49 @@ void List::Erase(size_t first, size_t count) {
     return;
   }
   if (full_->journal != nullptr) [[unlikely]]
-    RecordErase(first, count);
+    return EraseUndoably(first, count);
   full_->list.Erase(first, count);
+}
+
+// The journal takes over whole blocks, and copies only from the two blocks around them.
+void List::EraseUndoably(size_t first, size_t count) {
+  if (BlockList::Taken taken = full_->list.TakeWholeBlocks(first, count); taken.count > 0) {
+    count -= taken.count;
+    full_->journal->Add(
+        [taken = std::move(taken)](List& list) { list.full_->list.PutBack(taken); });
+  }
+  if (count == 0) return;
+  RecordErase(first, count);
+  full_->list.Erase(first, count);
+}
+
+// One step has the element and the distances between the indexes, which take less than was erased.
+void List::EraseEqual(std::span<const size_t> indexes, std::string_view element) {
+  if (packed() || full_->journal == nullptr) {
+    for (const size_t index : indexes) Erase(index, 1);
+    return;
+  }
+  std::string distances;
+  size_t previous = 0;
+  for (size_t i = indexes.size(); i > 0; --i) {
+    AppendVarint(distances, indexes[i - 1] - previous);
+    previous = indexes[i - 1];
+  }
+  Journal<List>& journal = *full_->journal;
+  journal.Add([erased = journal.Copy(element), kept = journal.Copy(distances)](List& list) {
+    size_t index = 0;
+    for (std::string_view rest = kept; !rest.empty();) {
+      index += *TakeVarint(rest);
+      list.full_->list.InsertBefore(index, erased, list.full_->limits);
+    }
+  });
+  for (const size_t index : indexes) full_->list.Erase(index, 1);
 }
 
 // The elements return in the order that lets them be pushed, if they were at either end.
 void List::RecordErase(size_t first, size_t count) {
   const bool at_front = first == 0;
   std::string erased;
-  if (count > 1) {  // A string that doubles would hold the elements twice.
-    constexpr size_t kSizeBytesMax = 5;
-    size_t bytes = 0;
-    ForRange(first, first + count - 1,
-             [&](std::string_view element) { bytes += kSizeBytesMax + element.size(); });
-    erased.reserve(bytes);
-  }
   ForRangeWhile(first, first + count - 1, /*reverse=*/at_front, [&](std::string_view element) {
     AppendString(erased, element);
     return true;

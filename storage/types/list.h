@@ -43,6 +43,8 @@ class List {
   void InsertBefore(size_t index, std::string_view element,  // index <= size().
                     const Thresholds& thresholds = kDefaultThresholds);
   void Erase(size_t first, size_t count);
+  // Erases elements that are all equal to `element`. The indexes must fall.
+  void EraseEqual(std::span<const size_t> indexes, std::string_view element);
   // Packs the list again if it has shrunk to one block within half of the limits, unless it has
   // views.
   void PackIfSmall(const Thresholds& thresholds);
@@ -84,6 +86,7 @@ class List {
   std::unique_ptr<Full> TakeFull();  // It leaves an empty, packed list.
   void SetFull(std::unique_ptr<Full> full);
   void Insert(size_t index, std::string_view element, const Thresholds& thresholds);
+  void EraseUndoably(size_t first, size_t count);
   void RecordErase(size_t first, size_t count);
 
   // A keyspace may hold millions of small lists, so an Item embeds this word.

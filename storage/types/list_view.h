@@ -18,8 +18,6 @@ namespace storage {
 
 class ListView final : public ValueView {
  public:
-  using SharedBlocks = std::shared_ptr<std::vector<Packed>>;
-
   explicit ListView(const BlockList& list);
 
   void OnInsert(size_t index);

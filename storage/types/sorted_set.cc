@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <utility>
+#include <vector>
 
 #include "storage/types/journal.h"
 #include "storage/types/mover.h"
@@ -122,17 +123,47 @@ void SortedSet::InsertPacked(std::string_view member, double score) {
   packed_.Insert(Packed::Next(placed), PackedScore(score).element());
 }
 
+void SortedSet::Link(char* node, uint64_t hash) {
+  const size_t bytes = ScoredNodeSize(node);
+  full_->nodes.Add(AllocatedSize(bytes));
+  full_->encoded_bytes += bytes;
+  full_->table.Insert(node, hash);
+  full_->tree.Insert({ScoreOf(node), node});
+  full_->views.Notify(&TreeView::OnAdded, node);
+}
+
+void SortedSet::Unlink(char* node) {
+  const size_t bytes = ScoredNodeSize(node);
+  full_->tree.Erase({ScoreOf(node), node});
+  full_->nodes.Remove(AllocatedSize(bytes));
+  full_->encoded_bytes -= bytes;
+}
+
+void SortedSet::Release(OwnedNode node) {
+  Journal<SortedSet>* const journal = full_->journal;
+  if (!full_->views.empty()) [[unlikely]] {
+    const SharedNode shared(std::move(node));
+    full_->views.Notify(&TreeView::OnRemoved, shared);
+    if (journal == nullptr) return;
+    return journal->Add([shared](SortedSet& set) {
+      set.SetInFull(set.full_->table.KeyOf(shared.get()), ScoreOf(shared.get()));
+    });
+  }
+  if (journal != nullptr) [[unlikely]]
+    journal->Add([old = std::move(node)](SortedSet& set) mutable { set.PutBack(std::move(old)); });
+}
+
+void SortedSet::PutBack(OwnedNode node) {
+  const uint64_t hash = full_->table.Hash(full_->table.KeyOf(node.get()));
+  Link(node.release(), hash);
+}
+
 bool SortedSet::SetInFull(std::string_view member, double score) {
   const uint64_t hash = full_->table.Hash(member);
   char* node = full_->table.Find(member, hash);
   if (node == nullptr) {
     Record(member, std::nullopt);
-    node = NewNode(member, score);
-    full_->nodes.Add(AllocatedSize(ScoredSize(member.size())));
-    full_->encoded_bytes += ScoredSize(member.size());
-    full_->table.Insert(node, hash);
-    full_->tree.Insert({score, node});
-    full_->views.Notify(&TreeView::OnAdded, node);
+    Link(NewNode(member, score), hash);
     return true;
   }
   const double old_score = ScoreOf(node);
@@ -168,18 +199,40 @@ bool SortedSet::Remove(std::string_view member) {
     packed_.Erase(at, Packed::Next(Packed::Next(at)), 2);
     return true;
   }
-  char* node = full_->table.Remove(member);
+  OwnedNode node(full_->table.Remove(member));
   if (node == nullptr) return false;
-  Record(member, ScoreOf(node));
-  full_->tree.Erase({ScoreOf(node), node});
-  full_->nodes.Remove(AllocatedSize(ScoredSize(member.size())));
-  full_->encoded_bytes -= ScoredSize(member.size());
-  if (full_->views.empty()) {
-    std::free(node);
-  } else {
-    full_->views.Notify(&TreeView::OnRemoved, SharedNode(node, FreeNode()));
-  }
+  Unlink(node.get());
+  Release(std::move(node));
   return true;
+}
+
+// The journal takes over the nodes. Its pointers to them need less memory than the tree frees, and
+// a batch of them fits where a leaf was.
+void SortedSet::RemoveRanks(size_t first, size_t count) {
+  constexpr size_t kNodesPerStep = 128;
+  assert(first + count <= size());
+  if (packed()) {
+    packed_.Erase(packed_.At(2 * first), packed_.At(2 * (first + count)), 2 * count);
+    return;
+  }
+  while (count > 0) {
+    const size_t here = std::min(count, kNodesPerStep);
+    count -= here;
+    std::vector<OwnedNode> nodes;
+    nodes.reserve(here);
+    full_->tree.ForRange(first, here, /*reverse=*/false, [&](const ScoreTree::Entry& entry) {
+      nodes.emplace_back(full_->table.Remove(entry.member()));
+      return true;
+    });
+    for (const OwnedNode& node : nodes) Unlink(node.get());
+    if (!full_->views.empty()) {
+      for (OwnedNode& node : nodes) Release(std::move(node));
+    } else if (full_->journal != nullptr) {
+      full_->journal->Add([old = std::move(nodes)](SortedSet& set) mutable {
+        for (OwnedNode& node : old) set.PutBack(std::move(node));
+      });
+    }
+  }
 }
 
 std::optional<double> SortedSet::Score(std::string_view member) const {

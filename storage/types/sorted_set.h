@@ -38,6 +38,7 @@ class SortedSet {
   bool Set(std::string_view member, double score,
            const Thresholds& thresholds = kDefaultThresholds);
   bool Remove(std::string_view member);
+  void RemoveRanks(size_t first, size_t count);  // The ranks must exist.
   std::optional<double> Score(std::string_view member) const;
   std::optional<size_t> Rank(std::string_view member) const;  // From 0, lowest score first.
   size_t size() const { return packed() ? packed_.count() / 2 : full_->tree.size(); }
@@ -91,7 +92,11 @@ class SortedSet {
   Packed::Position FindPacked(std::string_view member) const;  // Null if not there.
   void InsertPacked(std::string_view member, double score);
   bool SetInFull(std::string_view member, double score);
-  // Call it for each change of a member in the tree. No score: the member was not there.
+  void Link(char* node, uint64_t hash);  // The set takes the node, whose member must be new.
+  void Unlink(char* node);               // It has left the table already.
+  void Release(OwnedNode node);          // Frees it, or gives it to the journal and the views.
+  void PutBack(OwnedNode node);
+  // Call it before a member is added or gets another score. No score: the member is not there.
   void Record(std::string_view member, std::optional<double> old_score);
   size_t CountWhile(base::FunctionRef<bool(std::string_view member, double score)> is_before) const;
 

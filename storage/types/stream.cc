@@ -85,13 +85,16 @@ size_t Stream::BlockFor(StreamId id) const {
 void Stream::DropBlock(size_t at) {
   size_ -= blocks_[at].size();
   block_sizes_.Remove(blocks_[at].memory_bytes());
-  if (journal_ != nullptr || !views_.empty()) {
+  const size_t index = at - head_;
+  if (!views_.empty()) {
     const auto block = std::make_shared<const StreamBlock>(std::move(blocks_[at]));
     views_.Notify(&StreamView::OnBlockDropped, block);
-    if (journal_ != nullptr) {
-      journal_->Add(
-          [index = at - head_, block](Stream& stream) { stream.InsertBlock(index, *block); });
-    }
+    if (journal_ != nullptr)
+      journal_->Add([index, block](Stream& stream) { stream.InsertBlock(index, *block); });
+  } else if (journal_ != nullptr) {
+    journal_->Add([index, block = std::move(blocks_[at])](Stream& stream) mutable {
+      stream.InsertBlock(index, std::move(block));
+    });
   }
   if (at == head_) return DropFirstBlock();
   blocks_.erase(blocks_.begin() + static_cast<ptrdiff_t>(at));

@@ -26,11 +26,11 @@ std::optional<TimeUnit> ParseUnit(std::string_view word) {
 bool MayReplyValues(Call& call, const storage::Hash* hash,
                     std::span<const std::string_view> fields) {
   if (hash == nullptr) return true;
-  Removal values;
+  size_t bytes = 0;
   storage::IntegerBuffer digits;
-  for (const std::string_view field : fields) values.Add(hash->Get(field, digits).value_or(""));
-  return MayReply(call, values.bytes()) && call.MayUse(fields.size() * kElementOverheadBytes) &&
-         (!call.keyspace().has_undo_log() || values.Check(call));
+  for (const std::string_view field : fields)
+    bytes += BulkBytesOf(hash->Get(field, digits).value_or(""));
+  return MayReply(call, bytes) && call.MayUse(fields.size() * kElementOverheadBytes);
 }
 
 // Replies with the values, or null for missing fields. Returns the existing fields, each once. If

@@ -53,7 +53,7 @@ void EraseMatches(storage::List& list, ListSearch search, size_t count) {
     search.begin = passed - indexes.size();
     // Erase the highest index first, so that the others stay valid.
     if (!search.from_back) std::ranges::reverse(indexes);
-    for (const size_t index : indexes) list.Erase(index, 1);
+    list.EraseEqual(indexes, search.element);
   }
 }
 
@@ -154,15 +154,13 @@ void LRem(Call& call) {
   const bool all = *count == 0 || *count == std::numeric_limits<int64_t>::min();
   const size_t wanted = all ? kAll : static_cast<size_t>(from_back ? -*count : *count);
   ListSearch rest{.element = call.args[3], .from_back = from_back};  // From the first match.
-  Removal removal;
   size_t removed = 0;
   ForEachIndex(*found.value, ListSearch(rest), [&](size_t index) {
     if (removed == 0) rest.begin = from_back ? found.value->size() - 1 - index : index;
-    removal.Add(rest.element);
     return ++removed < wanted;
   });
   if (removed > 0) {
-    if (call.keyspace().has_undo_log() && !removal.Check(call)) return;
+    if (call.keyspace().has_undo_log() && !call.MayUse(rest.element.size())) return;
     const bool emptied = removed == found.value->size();
     {
       const Change change(call, found.item, key);
@@ -188,13 +186,6 @@ void LTrim(Call& call) {
   const size_t size = found.value->size();
   const std::optional<IndexRange> kept = ResolveRange(*first, *last, size);
   const bool changes = !kept || kept->first > 0 || kept->last + 1 < size;
-  if (call.keyspace().has_undo_log()) {
-    Removal removal;
-    const auto add = [&removal](std::string_view element) { removal.AddToRange(element); };
-    if (!kept || kept->first > 0) found.value->ForRange(0, (kept ? kept->first : size) - 1, add);
-    if (kept && kept->last + 1 < size) found.value->ForRange(kept->last + 1, size - 1, add);
-    if (!removal.Check(call)) return;
-  }
   if (changes) {
     const Change change(call, found.item, key);
     if (!kept) {

@@ -25,21 +25,22 @@ inline void PushOne(const Call& call, storage::List& list, End end, std::string_
                      : list.PushBack(element, call.thresholds());
 }
 
-// Adds up to `count` elements at one end.
-inline void AddEnd(const storage::List& list, End end, size_t count, Removal& removal) {
-  count = std::min(count, list.size());
-  if (count == 0) return;
+// Visits `count` elements, which must exist, in the order in which they would be popped.
+inline void ForEnd(const storage::List& list, End end, size_t count, const auto& visit) {
   const size_t first = end == End::kFront ? 0 : list.size() - count;
-  list.ForRangeWhile(first, first + count - 1, end == End::kBack,
-                     [&](std::string_view element) { return removal.Add(element); });
+  list.ForRangeWhile(first, first + count - 1, end == End::kBack, [&](std::string_view element) {
+    visit(element);
+    return true;
+  });
 }
 
-// Returns false after an error reply.
-inline bool MayPop(Call& call, const storage::List& list, End end, size_t count) {
-  if (list.memory_bytes() <= base::kUnreservedBytes || call.applying()) return true;
-  Removal removal;
-  AddEnd(list, end, count, removal);
-  return MayReply(call, removal.bytes()) && removal.Check(call);
+// The size of up to `count` elements in a reply, or 0 if there is no need to ask for that memory.
+inline size_t BytesToPop(const Call& call, const storage::List& list, End end, size_t count) {
+  if (list.memory_bytes() <= base::kUnreservedBytes || call.applying()) return 0;
+  size_t bytes = 0;
+  ForEnd(list, end, std::min(count, list.size()),
+         [&bytes](std::string_view element) { bytes += BulkBytesOf(element); });
+  return bytes;
 }
 
 inline std::string PopOne(storage::List& list, End end) {

@@ -13,6 +13,11 @@
 namespace server::commands {
 namespace {
 
+// Returns false after an error reply.
+bool MayPop(Call& call, const storage::List& list, End end, size_t count) {
+  return MayReply(call, BytesToPop(call, list, end, count));
+}
+
 // Pops up to `count_max` elements and replies with them. `bare` omits the array for a single
 // element.
 void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, End end,
@@ -21,11 +26,10 @@ void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, End
   const size_t count = std::min(count_max, list.size());
   const bool emptied = count == list.size();
   if (!bare) call.reply.Array(count);
+  ForEnd(list, end, count, [&call](std::string_view element) { call.reply.Bulk(element); });
   {
     const Change change(call, item, key);
-    for (size_t i = 0; i < count; ++i) {
-      call.reply.Bulk(PopOne(list, end));
-    }
+    list.Erase(end == End::kFront ? 0 : list.size() - count, count);
     list.PackIfSmall(call.thresholds());
   }
   CountAs(call, count);

@@ -17,7 +17,7 @@
 namespace server::commands {
 namespace {
 
-// Popped members are copied for the effect, the reply and an undo log.
+// Popped members are copied for the effect and the reply.
 MemoryNeed NeedToPop(size_t logged_bytes) {
   return {.used = 4 * logged_bytes, .logged = logged_bytes};
 }
@@ -59,9 +59,9 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
 }
 
 void PopAll(Call& call, const storage::HashedKey& key, const storage::Set& set) {
-  Removal all;
-  set.ForEach([&all](std::string_view member) { all.Add(member); });
-  if (!MayReply(call, all.bytes())) return;
+  size_t bytes = 0;
+  set.ForEach([&bytes](std::string_view member) { bytes += BulkBytesOf(member); });
+  if (!MayReply(call, bytes)) return;
   CountAs(call, set.size());
   call.reply.Set(set.size());
   set.ForEach([&call](std::string_view member) { call.reply.Bulk(member); });

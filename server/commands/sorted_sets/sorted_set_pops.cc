@@ -23,11 +23,13 @@ constexpr std::string_view PopName(Score which) {
 bool MayPopMembers(Call& call, const storage::SortedSet& set, Score which, size_t count) {
   if (set.memory_bytes() <= base::kUnreservedBytes || call.applying()) return true;
   constexpr size_t kScoreBytesMax = 32;
-  Removal removal;
-  set.ForRange(0, count - 1, which == Score::kHighest,
-               [&](std::string_view member, double) { return removal.Add(member); });
-  return MayReply(call, removal.bytes() + count * kScoreBytesMax) &&
-         removal.Check(call, set.address());
+  size_t bytes = 0;
+  set.ForRange(0, count - 1, which == Score::kHighest, [&](std::string_view member, double) {
+    bytes += BulkBytesOf(member) + kScoreBytesMax;
+    return true;
+  });
+  return MayReply(call, bytes) &&
+         call.MayUse(BytesToPreserve(call.keyspace(), set.address(), count));
 }
 
 // Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each
@@ -36,21 +38,16 @@ void TakeOff(Call& call, storage::Item* item, const storage::HashedKey& key, Sco
              size_t count, bool pairs) {
   storage::SortedSet& set = item->sorted_set();
   const bool emptied = count == set.size();
+  const bool highest = which == Score::kHighest;
+  set.ForRange(0, count - 1, highest, [&](std::string_view member, double score) {
+    if (pairs) call.reply.Array(2);
+    call.reply.Bulk(member);
+    call.reply.Double(score);
+    return true;
+  });
   {
     const Change change(call, item, key);
-    std::string member;
-    for (size_t i = 0; i < count; ++i) {
-      double score = 0;
-      set.ForRange(0, 0, which == Score::kHighest, [&](std::string_view name, double value) {
-        member.assign(name);
-        score = value;
-        return false;
-      });
-      set.Remove(member);
-      if (pairs) call.reply.Array(2);
-      call.reply.Bulk(member);
-      call.reply.Double(score);
-    }
+    set.RemoveRanks(highest ? set.size() - count : 0, count);
   }
   CountAs(call, count);
   NotifyRemoved(call, KeyEvent::kSortedSet, PopName(which), key.key, emptied);

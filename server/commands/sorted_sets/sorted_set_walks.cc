@@ -1,6 +1,5 @@
 // Counts and removals of ranges of sorted sets, ZSCAN and ZRANDMEMBER.
 #include <string>
-#include <vector>
 
 #include "resp/double_text.h"
 #include "server/call/call.h"
@@ -34,22 +33,6 @@ void Count(Call& call, std::string_view error) {
   call.reply.Integer(static_cast<int64_t>(count));
 }
 
-// Copies only a few members at a time.
-void RemoveRanks(storage::SortedSet& set, RankRange ranks) {
-  std::vector<std::string> members;
-  for (; ranks.size() > 0; ranks.end -= members.size()) {
-    members.clear();
-    size_t bytes = 0;
-    set.ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
-                 [&](std::string_view member, double) {
-                   members.emplace_back(member);
-                   bytes += sizeof(std::string) + member.size();
-                   return bytes < base::kUnreservedBytes;
-                 });
-    for (const std::string& member : members) set.Remove(member);
-  }
-}
-
 // `ranks_in` returns the ranks to remove.
 template <typename RanksIn>
 void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
@@ -60,16 +43,12 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const RankRange ranks = ranks_in(*found.value);
   if (ranks.size() == 0) return call.reply.Integer(0);
 
-  if (found.value->memory_bytes() > base::kUnreservedBytes && call.memory().may_refuse()) {
-    Removal removal;
-    found.value->ForRange(ranks.begin, ranks.end - 1, /*reverse=*/false,
-                          [&](std::string_view member, double) { return removal.Add(member); });
-    if (!removal.Check(call, call.applying() ? nullptr : found.value->address())) return;
-  }
+  const size_t preserved = BytesToPreserve(call.keyspace(), found.value->address(), ranks.size());
+  if (!call.applying() && !call.MayUse(preserved)) return;
   const bool emptied = ranks.size() == found.value->size();
   {
     const Change change(call, found.item, key);
-    RemoveRanks(*found.value, ranks);
+    found.value->RemoveRanks(ranks.begin, ranks.size());
   }
   // Log the ranks, because a range of members depends on the encoding unless all scores are equal.
   const Decimal first(static_cast<int64_t>(ranks.begin));

@@ -124,7 +124,7 @@ inline constexpr Command kStreamCommands[] = {
      "stream", "5.0.0", "Reads the entries between two ids, newest first"},
     {"xsetid", -3, kWrite | kGrows | kFast | kKeepsWatches, {1, 1, 1}, XSetId, nullptr,
      "stream", "5.0.0", "Overwrites the last id and the counters of a stream"},
-    {"xtrim", -4, kWrite | Verb::kTrim, {1, 1, 1}, XTrim, nullptr,
+    {"xtrim", -4, kWrite, {1, 1, 1}, XTrim, nullptr,
      "stream", "5.0.0", "Deletes the oldest entries of a stream"},
 };
 // clang-format on

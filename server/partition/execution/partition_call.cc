@@ -121,7 +121,7 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
               BlockRequest* block) {
   if (call.pipeline) return RunPipeline(call, partition, outcome);
   const storage::ValueTier& tier = partition.keyspace().tier();
-  const bool is_undoable = call.may_span || NeedsSavepoint(call, partition.keyspace());
+  const bool is_undoable = call.may_span || NeedsSavepoint(call);
   const std::optional<Gate> gate = is_undoable ? RunUndoably(call, partition, outcome)
                                                : RunDirectly(call, partition, outcome.reply, block);
   if (partition.execution().wanted_bytes() != 0 || outcome.status == Outcome::Status::kRefused)

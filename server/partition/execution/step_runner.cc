@@ -86,15 +86,6 @@ size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
   return first;
 }
 
-// A transaction that only trims or deletes needs no savepoint, unless values are on disk. A full
-// store must be able to run it, and may lack the memory to copy what it removes.
-bool OnlyTrims(const PartitionCall& call) {
-  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
-    return step.command == nullptr || step.command->verb() == Verb::kTrim ||
-           DeletesKeys(*step.command);
-  });
-}
-
 // Runs the steps of an admitted transaction.
 class StepRunner {
  public:
@@ -129,7 +120,6 @@ class StepRunner {
     const auto later = std::span(call_.steps).subspan(EndOfRepeatable(call_, 0));
     const base::BudgetRef budget = partition_.options().memory;
     if (std::ranges::none_of(later, [](const auto& step) { return step.command != nullptr; }) ||
-        OnlyTrims(call_) ||
         base::MayAllocate(budget, base::MemoryUse::kUpkeep, budget.limit_bytes() / 2))
       return true;
     base::Reservation margin(budget, base::MemoryUse::kUpkeep);
@@ -299,10 +289,8 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
   return *gate;
 }
 
-bool NeedsSavepoint(const PartitionCall& call, const storage::Keyspace& keyspace) {
-  if (!call.transaction) return call.has_script();
-  return EndOfRepeatable(call, 0) == call.steps.size() &&
-         (keyspace.has_cold_values() || !OnlyTrims(call));
+bool NeedsSavepoint(const PartitionCall& call) {
+  return call.transaction ? EndOfRepeatable(call, 0) == call.steps.size() : call.has_script();
 }
 
 }  // namespace server

@@ -12,6 +12,6 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
 // Checks the watches and the size of a transaction, runs it, and appends the reply of EXEC.
 Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::string& out);
 // Whether the caller must run the call under a Savepoint.
-bool NeedsSavepoint(const PartitionCall& call, const storage::Keyspace& keyspace);
+bool NeedsSavepoint(const PartitionCall& call);
 
 }  // namespace server

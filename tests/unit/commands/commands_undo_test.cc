@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <set>
 
 #include "server/call/family.h"
@@ -11,9 +12,12 @@
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/types/counted_memory.h"
+#include "storage/types/stream.h"
 #include "tests/harness/seed.h"
 #include "tests/unit/commands/command_generator.h"
 #include "tests/unit/commands/commands_harness.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace server {
 namespace {
@@ -166,6 +170,17 @@ void Restock(Replica& replica, Generator& generator, int database) {
       if (type == 4) run({"zadd", key, std::to_string(generator.Below(3)), member});
       if (type == 5) run({"hset", key, member, "1"});
     }
+    // A removal then takes whole blocks, or several batches of nodes.
+    for (size_t left = generator.Below(2) * 12; left > 0; --left) {
+      const std::string text(generator.Below(5000), 'b');
+      if (type == 2) run({generator.Below(2) == 0 ? "lpush" : "rpush", key, text, "a"});
+      if (type == 6) run({"xadd", key, "0-*", "field", text});
+      if (type != 4 || i != 0) continue;
+      Words add = {"zadd", key};
+      for (size_t n = 0; n < 30; ++n)
+        add.insert(add.end(), {std::to_string(n % 3), std::to_string(30 * left + n)});
+      run(add);
+    }
     if (generator.Below(3) == 0) run({"cache.tag", key, "a"});
   }
 }
@@ -288,6 +303,79 @@ TEST_CASE("undo: a large value is never copied, and takes about as much memory a
       CHECK(item()->memory_bytes() <= bytes + bytes / 8);
       CheckAccounts(replica.keyspace);
     }
+  }
+}
+
+// The address of the middle element of a list, sorted set or stream. Null for other types.
+const void* MiddleAddress(const storage::Item& item) {
+  const void* address = nullptr;
+  storage::IntegerBuffer digits;
+  if (item.type() == storage::Type::kList)
+    address = item.list().At(item.list().size() / 2, digits)->data();
+  if (item.type() == storage::Type::kSortedSet) {
+    const size_t rank = item.sorted_set().size() / 2;
+    item.sorted_set().ForRange(rank, rank, /*reverse=*/false, [&](std::string_view member, double) {
+      address = member.data();
+      return false;
+    });
+  }
+  if (item.type() == storage::Type::kStream) {
+    const auto blocks = item.stream().blocks();
+    address = blocks[blocks.size() / 2].BytesOf(0, 1).data();
+  }
+  return address;
+}
+
+TEST_CASE("undo: a removal in bulk takes over what it removes, and asks for no memory") {
+  constexpr size_t kElements = 2000;
+  constexpr size_t kElementBytes = 1000;
+  const std::string text(kElementBytes, 'x');
+  Replica replica(1);
+  Words srem = {"srem", "set"};
+  Words hdel = {"hdel", "hash"};
+  for (size_t i = 0; i < kElements; ++i) {
+    const std::string number = std::to_string(i);
+    replica.Lead({"rpush", "list", text + number});
+    replica.Lead({"rpush", "equal", text});
+    replica.Lead({"zadd", "zset", number, text + number});
+    replica.Lead({"xadd", "stream", "*", "field", text});
+    replica.Lead({"sadd", "set", srem.emplace_back(text + number)});
+    replica.Lead({"hset", "hash", hdel.emplace_back(number), text});
+  }
+  const storage::KeyspaceDigest digest = storage::Digest(replica.keyspace);
+  FixedBudget none(0);
+  for (const Words& words : std::vector<Words>{{"ltrim", "list", "0", "2"},
+                                               {"ltrim", "list", "-3", "-1"},
+                                               {"ltrim", "list", "1", "0"},
+                                               {"lpop", "list", "1500"},
+                                               {"rpop", "list", "1500"},
+                                               {"lrem", "equal", "0", text},
+                                               {"zremrangebyscore", "zset", "3", "1900"},
+                                               {"zremrangebyrank", "zset", "0", "-1"},
+                                               {"zpopmax", "zset", "1500"},
+                                               {"xtrim", "stream", "maxlen", "3"},
+                                               srem,
+                                               hdel}) {
+    CAPTURE(Joined(words).substr(0, 40));
+    const auto item = [&] {
+      return replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash(words[1]));
+    };
+    const void* const address = MiddleAddress(*item());
+    const bool replies_elements = words[0].find("pop") != std::string::npos;
+    replica.memory = replies_elements ? base::kUnlimitedMemory : base::BudgetRef(none);
+    const size_t bytes = replica.keyspace.memory_bytes();
+    storage::CountedMemory journal;
+    std::pmr::memory_resource* const usual = std::pmr::set_default_resource(&journal);
+    storage::UndoLog undo(replica.keyspace);
+    std::pmr::set_default_resource(usual);
+    REQUIRE(!replica.Lead(words).starts_with('-'));
+    CHECK(replica.keyspace.memory_bytes() < bytes - kElements / 2 * kElementBytes);
+    CHECK(journal.bytes() < kElements * kElementBytes / 16);
+    undo.Undo();
+    REQUIRE(storage::Digest(replica.keyspace) == digest);
+    // LREM frees the elements, and keeps one of them.
+    if (words[0] != "lrem") CHECK(MiddleAddress(*item()) == address);
+    CheckAccounts(replica.keyspace);
   }
 }
 

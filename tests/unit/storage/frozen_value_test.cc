@@ -36,7 +36,12 @@ void ChangeList(List& list, Chance& chance, bool grows) {
   if (size == 0 || (grows && !chance.OneIn(4)))
     return list.InsertBefore(index, chance.Element(300), limits);
   if (chance.OneIn(2)) return list.Replace(std::min(index, size - 1), chance.Element(300), limits);
-  list.Erase(std::min(index, size - 1), chance.OneIn(grows ? 50 : 4) ? chance.Below(60) : 1);
+  const size_t first = std::min(index, size - 1);
+  if (IntegerBuffer digits; chance.OneIn(4)) {
+    list.EraseEqual({&first, 1}, std::string(*list.At(first, digits)));
+  } else {
+    list.Erase(first, chance.OneIn(grows ? 50 : 4) ? chance.Below(60) : 1);
+  }
   list.PackIfSmall(limits);
 }
 
@@ -49,6 +54,10 @@ void ChangeMembers(Item& item, Chance& chance, bool grows) {
     adds ? item.set().Add(member) : item.set().Remove(item.set().Random(chance.Bits(), digits));
   } else if (item.type() == Type::kSortedSet) {
     SortedSet& set = item.sorted_set();
+    if (!adds && chance.OneIn(grows ? 200 : 20)) {
+      const size_t first = set.RandomRank(chance.Bits());
+      return set.RemoveRanks(first, 1 + chance.Below(set.size() - first));
+    }
     if (is_known) {
       const size_t rank = set.RandomRank(chance.Bits());
       set.ForRange(rank, rank, false,
