@@ -77,12 +77,13 @@ Engine::Found Engine::FindBySource(std::string_view source, Library::Origin orig
 }
 
 Engine::Found Engine::FindByDigest(std::string_view digest, base::BudgetRef budget) {
-  const std::string name = base::ToLower(digest);
-  if (const auto known = by_digest_.find(name); known != by_digest_.end()) {
+  auto known = by_digest_.find(digest);
+  if (known == by_digest_.end()) known = by_digest_.find(base::ToLower(digest));
+  if (known != by_digest_.end()) {
     if (library_.Use(*known->second->entry)) return known->second.get();
     DropEvicted();
   }
-  if (Library::Source source = library_.Find(name)) {
+  if (Library::Source source = library_.Find(digest)) {
     Found added = Add(std::move(source), Library::Origin::kEval, budget);
     // The library may hold an invalid source, from an EVAL that this node has only forwarded.
     if (added || added.error().ends_with("not enough memory")) return added;
@@ -102,7 +103,7 @@ Engine::Found Engine::Add(Library::Source source, Library::Origin origin, base::
       Script{library_.Add(digest.hex(), std::move(source), origin), shebang->flags, *function});
   const Script* added = script.get();
   by_source_.emplace(*added->entry->source, added);
-  by_digest_.emplace(digest.hex(), std::move(script));
+  by_digest_.emplace(added->entry->digest, std::move(script));
   return added;
 }
 

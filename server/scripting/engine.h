@@ -67,8 +67,8 @@ class Engine {
   Functions functions_;
   uint64_t generation_ = 0;
   uint64_t evicted_bytes_ = 0;  // Of the library, at the last DropEvicted.
-  std::unordered_map<std::string, std::unique_ptr<Script>> by_digest_;
-  // The same scripts by source, which is cheaper than computing SHA-1. Each key views its Script.
+  // Each key views its Script. Finding a source is cheaper than computing its SHA-1.
+  std::unordered_map<std::string_view, std::unique_ptr<Script>> by_digest_;
   std::unordered_map<std::string_view, const Script*> by_source_;
 };
 

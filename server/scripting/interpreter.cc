@@ -200,9 +200,11 @@ void Interpreter::Run(scripting::Run& run, int function, std::span<const std::st
       kind_ == Kind::kFunction ? state_->variables.End(lua) : std::nullopt;
   EndWork(bytes_before);
   if (record) HandOverChange(run, *record, bytes_before);
-  // Collect incrementally, to avoid one long pause.
+  // By itself, Lua collects only once the heap has doubled. That suffices for a small heap.
   constexpr int kRunsPerStep = 50;
-  if (++runs_ % kRunsPerStep == 0) lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
+  constexpr size_t kSmallHeapBytes = 1 << 20;
+  if (memory_bytes() > kSmallHeapBytes && ++runs_ % kRunsPerStep == 0)
+    lua_gc(lua, LUA_GCSTEP, kRunsPerStep);
 }
 
 void Interpreter::HandOverChange(const scripting::Run& run, int record, size_t bytes_before) {
