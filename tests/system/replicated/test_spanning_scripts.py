@@ -137,6 +137,13 @@ class Scripts(Spanning):
         self.assertEqual(self.client.call("FCALL", "follow", 0), b"link600")
         self.assertEqual(self.client.call("DBSIZE"), 0)
 
+    def test_a_function_that_needs_another_partition_counts_once(self) -> None:
+        self.client.call("FUNCTION", "LOAD", "#!lua name=once\nlocal n = 0 redis.register_function('count',"
+                         " function(keys, args) n = n + 1 redis.call('incr', keys[1]) redis.call('incr', args[1])"
+                         " return n end)")
+        for client in self.clients:
+            self.assertEqual([client.call("FCALL", "count", 1, A, B) for _ in range(3)], [1, 2, 3])
+
     def test_a_function_that_differs_in_each_run_ends(self) -> None:
         self.client.call("RPUSH", A, *range(5000))
         library = ("#!lua name=counting\nlocal function fresh() return os.clock() end"

@@ -185,6 +185,26 @@ void Restock(Replica& replica, Generator& generator, int database) {
   }
 }
 
+// Removes a part of any size from one of the generator's keys in database 0, if its type allows.
+Words SomeRemoval(Replica& replica, Generator& generator) {
+  const std::string key = "key" + std::to_string(generator.Below(8));
+  const std::string type = replica.Lead({"type", key});
+  const auto below = [&generator](size_t limit) { return std::to_string(generator.Below(limit)); };
+  std::vector<Words> removals = {{"xtrim", key, "maxlen", below(12)}};
+  if (type == "+list\r\n") {
+    removals = {{"ltrim", key, below(12), "-" + below(12)},
+                {"lpop", key, below(12)},
+                {"rpop", key, below(12)},
+                {"lrem", key, "-" + below(6), "a"}};
+  }
+  if (type == "+zset\r\n") {
+    removals = {{"zremrangebyrank", key, below(100), "-" + below(100)},
+                {"zpopmin", key, below(200)},
+                {"zpopmax", key, below(200)}};
+  }
+  return removals[generator.Below(removals.size())];
+}
+
 TEST_CASE("undo: random commands leave no trace, and kept ones are as without the log") {
   const uint64_t seed = tests::Seed();
   CAPTURE(seed);
@@ -204,6 +224,7 @@ TEST_CASE("undo: random commands leave no trace, and kept ones are as without th
     std::string script;
     for (size_t left = 1 + generator.Below(30); left > 0; --left) {
       Words words = generator.Next(leader.now_ms);
+      if (generator.Below(6) == 0) words = SomeRemoval(leader, generator);
       if (generator.Below(200) == 0) words = {generator.Below(3) == 0 ? "flushall" : "flushdb"};
       if (generator.Below(200) == 0) words = {"swapdb", "0", "300"};
       script += Joined(words).substr(0, 60) + "; ";
