@@ -12,8 +12,6 @@ namespace resp {
 // An error would be about as long, so such a reply is never replaced.
 inline constexpr size_t kShortReplyBytes = 128;
 
-inline constexpr std::string_view kLostReply =
-    "-ERR The command was executed, but its reply is too large for the server's memory\r\n";
 // With these two, the command has changed nothing.
 inline constexpr std::string_view kRefusedReply =
     "-OOM The server lacks the memory for this command: ask for less at once\r\n";

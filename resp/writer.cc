@@ -4,6 +4,7 @@
 #include <cassert>
 #include <charconv>
 #include <cstring>
+#include <utility>
 
 #include "base/large_string.h"
 #include "resp/double_text.h"
@@ -55,7 +56,7 @@ bool Writer::Grow(size_t bytes) {
     needed = std::max(needed, memory_.counts_addresses() ? capacity : touched);
   }
   base::Reservation reservation(memory_, base::MemoryUse::kWork);
-  if (!reservation.Grow(needed)) {
+  if (!is_final_ && !reservation.Grow(needed)) {
     wanted_bytes_ = size - begin_ + needed;
     granted_end_ = 0;
     rest_ = Rest::kDropped;
@@ -69,17 +70,23 @@ bool Writer::Grow(size_t bytes) {
 }
 
 // Bulk asks for the longest header.
-bool Writer::Expect(size_t bytes) { return HasRoom(bytes + kIntegerCharsMax); }
+bool Writer::Expect(size_t bytes) {
+  const bool is_final = std::exchange(is_final_, false);
+  const bool fits = HasRoom(bytes + kIntegerCharsMax);
+  is_final_ = is_final;
+  return fits;
+}
 
-void Writer::Replace(bool has_effects) {
+void Writer::Refuse() {
+  wanted_bytes_ = SIZE_MAX / 2;
+  Replace();
+}
+
+void Writer::Replace() {
   if (out_->size() > 2 * begin_) base::Truncate(*out_, begin_);
   out_->resize(begin_);
   rest_ = Rest::kReplaced;
   error_at_ = begin_;
-  if (has_effects) {
-    out_->append(kLostReply);
-    return;
-  }
   // This also makes a cache evict for a client that waits on another node.
   out_->append(LackReply(memory_.PlanRetry(wanted_bytes_, /*kept_bytes=*/0)));
 }

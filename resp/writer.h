@@ -74,15 +74,21 @@ class Writer {
   bool LeavesElements(size_t count, size_t memory_bytes, bool with_scores = false);
   Rest rest() const { return rest_; }
 
-  // These two surround a handler. Its reply asks `memory` as it grows. EndReply
-  // replaces a reply that has overflowed. `has_effects` means that it must not run again.
-  void BeginReply(base::BudgetRef memory) {
+  // These two surround a handler. Its reply asks `memory` as it grows, and EndReply replaces a
+  // reply that has overflowed. The reply of a write that cannot be undone `is_final`: it never
+  // overflows, so its handler must Expect the values that it returns before it changes anything.
+  void BeginReply(base::BudgetRef memory, bool is_final = false) {
     memory_ = memory;
     begin_ = out_->size();
+    is_final_ = is_final;
   }
-  void EndReply(bool has_effects) {
-    if (overflowed()) Replace(has_effects);
+  void EndReply() {
+    if (overflowed()) Replace();
   }
+  // For a write that turns out to change nothing.
+  void AllowOverflow() { is_final_ = false; }
+  // Replaces the reply since BeginReply as if no memory could ever hold it.
+  void Refuse();
   // Replaces the reply since BeginReply by a PostponedReply.
   void Postpone(size_t wanted_bytes);
   size_t wanted_bytes() const { return wanted_bytes_; }
@@ -108,7 +114,7 @@ class Writer {
  private:
   bool HasRoom(size_t bytes) { return out_->size() + bytes <= granted_end_ || Grow(bytes); }
   bool Grow(size_t bytes);
-  [[gnu::cold]] void Replace(bool has_effects);
+  [[gnu::cold]] void Replace();
   void Append(const char* bytes, size_t size) {
     if (HasRoom(size)) out_->append(bytes, size);
   }
@@ -119,6 +125,7 @@ class Writer {
   int version_;
   Rest rest_ = Rest::kNone;
   bool is_copied_ = false;
+  bool is_final_ = false;
   base::BudgetRef memory_ = base::kUnlimitedMemory;
   size_t begin_ = 0;
   size_t wanted_bytes_ = 0;  // After an overflow: estimates the memory for the whole reply.

@@ -12,8 +12,6 @@ namespace server {
 
 inline constexpr std::string_view kNoMemoryToWriteError =
     "OOM The server lacks the memory to write so much at once: do it in several steps";
-inline constexpr std::string_view kNoMemoryToReplyError =
-    "ERR The command was executed, but its reply is too large for the server's memory";
 
 // Estimates what a table takes for each element, beside the element's own bytes.
 inline constexpr size_t kElementOverheadBytes = 64;
@@ -83,7 +81,7 @@ class CommandMemory {
 inline bool MayReply(Call& call, size_t bytes) {
   if (bytes <= base::kUnreservedBytes || !call.memory().may_refuse() || call.reply.Expect(bytes))
     return true;
-  call.reply.EndReply(/*has_effects=*/false);  // Even if a lookup has logged an expiry.
+  call.reply.EndReply();
   return false;
 }
 

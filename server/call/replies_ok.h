@@ -32,7 +32,9 @@ inline bool IsPop(const Command& command) {
 
 // Whether the reply to a write may contain stored values, and so have any size.
 inline bool WriteReturnsValues(const Command& command, std::span<const std::string_view> args) {
-  if (command.verb() != Verb::kSetString) return command.Has(kReturnsValues) || IsPop(command);
+  const Verb verb = command.verb();
+  if (verb == Verb::kGroupRead || verb == Verb::kLeaseKey) return true;
+  if (verb != Verb::kSetString) return command.Has(kReturnsValues) || IsPop(command);
   const auto options = args.subspan(std::min<size_t>(args.size(), 3));
   return std::ranges::any_of(
       options, [](std::string_view option) { return base::EqualsIgnoreCase(option, "get"); });

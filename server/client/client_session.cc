@@ -213,6 +213,7 @@ void ClientSession::Continue() {
   }
   flow_.CheckOutput();
   if (status_.closed()) return;
+  replies_.PublishUnsent(flow_.output_bytes());
   pipeline_.ReleaseAnswered();
   if (replies_.queue().is_at_source() && !sending()) [[unlikely]] {
     if (replies_.queue().source_failed())

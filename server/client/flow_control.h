@@ -25,8 +25,10 @@ class FlowControl {
   size_t ForwardedBytesMax() const;
   // Whether that much output in the queue, and what waits for the socket, should stop commands.
   bool IsTooMuchOutput(size_t queued_bytes);
-  // Whether large replies should stop a batch of commands in its middle.
+  // Whether large replies, present or to come, should stop a batch of commands in its middle.
   bool EndsBatch() {
+    if (replies_.room_bytes() >= kSmallBytes && replies_.room_bytes() >= ForwardedBytesMax())
+      return true;
     const size_t queued_bytes = replies_.queue().size();
     return queued_bytes >= kSmallBytes && IsTooMuchOutput(queued_bytes);
   }

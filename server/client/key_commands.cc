@@ -378,6 +378,9 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
     if (!command.wait) replies_.CountForwarded(command.bytes + kCallOverheadBytes);
   }
   if (!to.spans) NoteSubmitted(*command.command, to.partition);
+  const bool leaves = state_.clustered() && !to.spans && !state_.Leads(to.partition);
+  if (leaves && !command.wait && command.call && command.call->returns_values())
+    replies_.GiveRoom(command);
   sequencer_.Add(to, std::move(command));
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/large_string.h"
 #include "resp/memory_errors.h"
 #include "server/call/replies.h"
 #include "server/client/flushed_definitions.h"
@@ -118,19 +119,26 @@ void Replies::LogLarge(const Command& command, const PartitionCall* call, size_t
   context_.stats.OnLarge(kLargeReplyLog, command, args, bytes, session_);
 }
 
-// A reply from another node has not asked this node's budget. Returns the error that must
-// replace it, or nothing.
-std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) const {
+// The first call gets as much as a local reply may take without asking. A script that may span
+// runs alone.
+void Replies::GiveRoom(Deferred& command) {
+  if (!unsent_bytes_) unsent_bytes_ = std::make_shared<std::atomic<size_t>>(queue_.size());
+  const bool is_first = awaited_ == 1 || command.call->may_span;
+  command.room = {.bytes = FirstRoomBytes(value_bytes_, is_first), .unsent_bytes = unsent_bytes_};
+  if (is_first) return;
+  room_bytes_ += command.room.bytes;
+  CountForwarded(command.room.bytes);
+}
+
+// The reply of a single read on another node has not asked this node's budget. Every other reply
+// with values has had a ReplyRoom.
+bool Replies::MayRelay(const Command& command, size_t bytes) const {
   if (bytes <= OutputSource::kPieceBytes / 4 || !context_.state.clustered() ||
       queue_.size() + bytes <= base::kUnreservedBytes)
-    return {};
-  if (command.handler == nullptr && command.verb() != Verb::kExec) return {};
-  const bool only_reads = command.Has(kRead) && !MayChangeKeys(command);
-  // A write has taken effect, so only the end of the process is worse than losing its reply.
-  base::Reservation spare(context_.state.memory,
-                          only_reads ? base::MemoryUse::kWork : base::MemoryUse::kReplica);
-  if (spare.Grow(1)) return {};  // The reply itself is measured already.
-  if (!only_reads) return resp::kLostReply;
+    return true;
+  if (command.handler == nullptr || !command.Has(kRead) || MayChangeKeys(command)) return true;
+  // The reply itself is measured already.
+  if (base::Reservation(context_.state.memory, base::MemoryUse::kWork).Grow(1)) return true;
   // The client's later writes may have run, so the read cannot. Its reply may pass the limit while
   // room is being made, as long as the next few replies would still fit.
   constexpr size_t kNextReplies = 4;
@@ -139,12 +147,14 @@ std::string_view Replies::RefusalToRelay(const Command& command, size_t bytes) c
   // A large machine has far more than the limit.
   const size_t unusable = available - std::min(available, limit + limit / 8);
   const size_t margin = unusable + limit / 32 + kNextReplies * bytes;
-  return context_.state.memory.SpareForReplicas() >= margin ? "" : resp::kRefusedReply;
+  return context_.state.memory.SpareForReplicas() >= margin;
 }
 
 void Replies::OnReply(const RequestId& id, Outcome outcome) {
-  if (const auto error = RefusalToRelay(*id.command, outcome.reply.size()); !error.empty())
-    std::string(error).swap(outcome.reply);
+  if (!MayRelay(*id.command, outcome.reply.size()))
+    std::string(resp::kRefusedReply).swap(outcome.reply);
+  if (MayChangeKeys(*id.command) || IsScript(*id.command) || id.command->verb() == Verb::kExec)
+    value_bytes_ = std::max(value_bytes_ / 2, outcome.reply.size());
   if (!Inspect(*id.command, outcome)) return Abandon();
   if (MayAskAllShards(*id.command)) status_.Release(Hold::kAnswer);
   OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)));
@@ -179,6 +189,8 @@ size_t Replies::TakeFrom(CommandRun& run) {
     }
     if (!unit.discards && joined_.empty() && reply.size() > kCopiedBytesMax && !has_failed) {
       joined_ = run.TakeReply(unit);
+    } else if (!unit.discards && reply.size() > base::kCopiedStringBytesMax && !has_failed) {
+      base::Append(joined_, run.TakeReply(unit));
     } else if (!unit.discards) {
       if (joined_.size() + reply.size() > std::max(joined_.capacity(), kCopiedBytesMax))
         joined_.reserve(joined_.size() + run.AnsweredBytesFrom(unit));
@@ -217,12 +229,10 @@ void Replies::OnUnblocked(const PartitionCall& call, Outcome outcome) {
   if (outcome.reply.size() > OutputSource::kPieceBytes && session_.modes.reply == ReplyMode::kOn) {
     // The waiters of a lease or a stream get equal replies.
     const TextRest reply = context_.owner.shared_texts().Share(std::move(outcome.reply));
-    const std::string_view error =
-        reply.text.use_count() == 1 ? RefusalToRelay(command, reply.text->size()) : "";
-    if (error.empty()) {
+    if (reply.text.use_count() > 1 || MayRelay(command, reply.text->size())) {
       queue_.Push(OutputSource::OfText(reply.text, reply.begin), /*continues=*/false);
     } else {
-      queue_.Push(error);
+      queue_.Push(resp::kRefusedReply);
     }
   } else {
     queue_.buffer() += outcome.reply;
@@ -235,6 +245,7 @@ void Replies::OnFilled(bool was_awaited) {
   if (!status_.Require(was_awaited, "a command was answered twice")) return;
   if (--awaited_ == 0) {
     SetForwarded(0);
+    room_bytes_ = 0;
     status_.Release(Hold::kDrain);
   }
   status_.Activate();

@@ -1,6 +1,7 @@
 // The replies of one session: their order, CLIENT REPLY, and the replies that arrive later.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -100,6 +101,16 @@ class Replies {
   // The size of the commands that were sent to a leader since no reply was awaited.
   size_t forwarded_bytes() const { return forwarded_bytes_; }
   void CountForwarded(size_t bytes) { SetForwarded(forwarded_bytes_ + bytes); }
+  // Sets the room of a call that returns values from another node. Its reply must be reserved.
+  void GiveRoom(Deferred& command);
+  size_t room_bytes() const { return room_bytes_; }  // A part of forwarded_bytes().
+  // Tells the threads that grant more room how much the client has yet to read.
+  void PublishUnsent(size_t bytes) {
+    if (unsent_bytes_) unsent_bytes_->store(bytes, std::memory_order_relaxed);
+  }
+  // See CommandRun::value_bytes.
+  size_t value_bytes() const { return value_bytes_; }
+  void set_value_bytes(size_t bytes) { value_bytes_ = bytes; }
   size_t forwarding_sessions() const { return forwarding_sessions_; }  // On this thread.
   ReplyRetry& retry() { return retry_; }
   OutputQueue& queue() { return queue_; }
@@ -113,7 +124,7 @@ class Replies {
   }
   bool AdmitPush(size_t bytes);
   bool Inspect(const Command& command, Outcome& outcome);
-  std::string_view RefusalToRelay(const Command& command, size_t bytes) const;
+  bool MayRelay(const Command& command, size_t bytes) const;
   void OnFilled(bool was_awaited);
   void Abandon();
   void LogLarge(const Command& command, const PartitionCall* call, size_t bytes);
@@ -128,6 +139,9 @@ class Replies {
   std::function<void()> undo_flush_;
   size_t awaited_ = 0;
   size_t forwarded_bytes_ = 0;
+  size_t room_bytes_ = 0;
+  size_t value_bytes_ = 0;
+  std::shared_ptr<std::atomic<size_t>> unsent_bytes_;  // Null until a call needs it.
   size_t& forwarding_sessions_ = context_.owner.forwarding_sessions();
   bool has_lost_push_ = false;
 };

@@ -219,6 +219,7 @@ void Sequencer::Continue(bool output_is_full) {
 void Sequencer::StartRound(Waiting& first) {
   first.begun = true;
   ++exclusive_;
+  first.run->value_bytes = replies_.value_bytes();
   context_.coordinator.Serve(first.run);
 }
 
@@ -227,6 +228,7 @@ void Sequencer::OnRoundEnded() {
   Waiting& first = waiting_.front();
   CommandRun& run = *first.run;
   if (run.writes()) {
+    replies_.set_value_bytes(run.value_bytes);
     for (const CommandRun::Portion& portion : run.portions()) {
       if (run.CommandOf(portion).Has(kWrite)) writes_.Note(portion.partition, 0);
     }
@@ -335,6 +337,7 @@ void Sequencer::StartScripts(WaitingCall first) {
     call.steps.push_back(scripts[i].command.call->steps[0]);
   const Destination to = scripts[0].to;
   Deferred all = DeferredOf(std::move(call), to.slot);
+  all.room = scripts[0].command.room;
   all.answer = status_.lifetime().Guard([this, scripts = std::move(scripts)](Outcome outcome) {
     OnScriptsEnded(scripts, std::move(outcome));
   });

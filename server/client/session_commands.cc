@@ -22,7 +22,7 @@ void SessionCommands::Run(const Command& command, Args args) {
   if (!command.Has(kPubSub | kTransaction) && args.back().size() < base::kUnreservedBytes / 2)
     reply.BeginReply(context_.state.memory);
   command.session(call);
-  reply.EndReply(/*has_effects=*/true);
+  reply.EndReply();
   if (std::exchange(unanswered_, nullptr) == nullptr) return;
   if (stop_timer_) std::exchange(stop_timer_, nullptr)();
   const size_t bytes = reply.out().size() - std::min(begin, reply.out().size());
@@ -46,7 +46,7 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
   session_.multi.executing = true;
   if (!queued.command->Has(kPubSub)) reply.BeginReply(context_.state.memory);
   queued.command->session(call);
-  reply.EndReply(/*has_effects=*/true);
+  reply.EndReply();
   session_.multi.executing = false;
   if (queued_answer_) std::exchange(queued_answer_, nullptr)(std::move(out));
 }

@@ -248,7 +248,7 @@ void Transaction::RunQuery(size_t step, Replies::Answer done) {
     const bool is_small = reply.size() <= resp::kShortReplyBytes ||
                           self->query_bytes_ + reply.size() <= base::kUnreservedBytes;
     if (!is_small && !self->copy_memory_.Grow(reply.size()))
-      std::string(resp::kLostReply).swap(reply);
+      std::string(resp::kRefusedReply).swap(reply);
     self->query_bytes_ += reply.size();
     done(std::move(reply));
   };

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "resp/memory_errors.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
@@ -222,8 +221,6 @@ std::string ExecAbortReply(const Outcome& failure) {
   if (IsForClusterClients(failure.status)) return failure.reply;
   const std::string_view error =
       std::string_view(failure.reply).substr(1, failure.reply.size() - 3);
-  // EXECABORT would invite the client to repeat a transaction that has run.
-  if (error == kReplyTooLargeError || failure.reply == resp::kLostReply) return failure.reply;
   return commands::ErrorReply(ExecAbortError(error));
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "base/large_string.h"
-#include "server/call/command_memory.h"
 #include "server/scripting/lua_api.h"
 #include "server/scripting/lua_memory.h"
 
@@ -30,9 +28,7 @@ class ReplyWriter {
 
   void TakeWhole() {
     Take();
-    if (!is_too_large() || reply_.overflowed()) return;
-    base::Truncate(reply_.out(), begin_);
-    reply_.Error(kNoMemoryToReplyError);
+    if (is_too_large() && !reply_.overflowed()) reply_.Refuse();  // The script is undone.
   }
 
  private:

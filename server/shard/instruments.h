@@ -15,6 +15,7 @@ struct Deferred;
 struct HostLiveOptions;
 struct HostOptions;
 struct Registry;
+struct ReplyRoom;
 struct WorkspaceOptions;
 enum class ReplicaUse : uint8_t;
 
@@ -26,6 +27,7 @@ class Instruments {
   virtual void Adjust(HostLiveOptions& options) = 0;
   virtual void Adjust(WorkspaceOptions& options) = 0;
   virtual void Adjust(ReplicaUse& use) = 0;
+  virtual void Adjust(ReplyRoom& room) = 0;
 
   virtual void OnRegistry(const Registry& registry) = 0;  // Before its replicas are opened.
   virtual void OnStarted(Shard& shard) = 0;

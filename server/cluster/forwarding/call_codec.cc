@@ -17,7 +17,8 @@ namespace {
 // A call, little-endian:
 //   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client, 64 pipeline,
 //   128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin |
-//   with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step
+//   with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step |
+//   with 8 or 32, unless it is 0: room_bytes u64
 //   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
 //   text: length u32 | bytes
 //
@@ -44,6 +45,7 @@ constexpr char kOwnErrorMark = 1;  // The command ran and returned the error tha
 constexpr char kResolvedMark = 2;  // The encoded call follows.
 constexpr char kSpansMark = 3;     // The digits of the slot follow, if there is one.
 constexpr char kMisroutedMark = 4;
+constexpr char kNeedsRoomMark = 5;  // The digits of the size follow.
 
 void PutOrigin(const CallOrigin& origin, std::string& out) {
   if (origin.only_client) return base::PutInteger(origin.client, out);
@@ -168,6 +170,8 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
       PutStep(step, out);
     }
   }
+  if (origin && origin->room_bytes != 0 && protocol > kProtocolOf040)
+    base::PutInteger(origin->room_bytes, out);
 }
 
 std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
@@ -199,6 +203,10 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
     if (call.pipeline && (step.command == nullptr || !IsScript(*step.command))) return std::nullopt;
     call.steps.push_back(std::move(step));
   }
+  if (call.origin && !in.AtEnd()) {
+    call.origin->room_bytes = in.Take<uint64_t>();
+    if (call.origin->room_bytes == 0) return std::nullopt;
+  }
   if (call.pipeline && !(call.transaction && call.may_span)) return std::nullopt;
   if (!in.AtEnd() || call.strictest() == nullptr) return std::nullopt;
   if (call.may_span && !call.has_script()) return std::nullopt;
@@ -210,6 +218,8 @@ std::string EncodeOutcome(Outcome outcome) {
   if (outcome.status == Outcome::Status::kSpans)
     return kSpansMark + (outcome.slot ? std::to_string(*outcome.slot) : "");
   if (outcome.status == Outcome::Status::kMisrouted) return {kMisroutedMark};
+  if (outcome.status == Outcome::Status::kNeedsRoom)
+    return kNeedsRoomMark + std::to_string(outcome.wanted_bytes);
   // A script may return any error, even MOVED.
   if (outcome.status == Outcome::Status::kReplied && outcome.is_error())
     return kOwnErrorMark + outcome.reply;
@@ -220,6 +230,8 @@ Outcome DecodeOutcome(std::string bytes) {
   if (bytes.starts_with(kOwnErrorMark)) return Outcome::Replied(std::move(bytes.erase(0, 1)));
   if (bytes.starts_with(kResolvedMark)) return {Outcome::Status::kResolved, bytes.substr(1)};
   if (bytes.starts_with(kMisroutedMark)) return Outcome::Misrouted();
+  if (bytes.starts_with(kNeedsRoomMark))
+    return Outcome::NeedsRoom(base::ParseNumber<uint32_t>(bytes.substr(1)).value_or(0));
   if (bytes.starts_with(kSpansMark))
     return {.status = Outcome::Status::kSpans,
             .slot = base::ParseNumber<uint16_t>(bytes.substr(1))};

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/field_codec.h"
+#include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/partition/execution/errors.h"
@@ -32,8 +33,8 @@ bool TakeCallHeader(std::string_view& bytes, CallHeader& header) {
   return true;
 }
 
-Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events)
-    : sender_(sender), shard_(shard), events_(std::move(events)) {}
+Forwarder::Forwarder(uint64_t sender, uint16_t shard, Events events, base::BudgetRef memory)
+    : sender_(sender), shard_(shard), events_(std::move(events)), memory_(memory) {}
 
 // Returns false after answering the command with an error.
 bool Forwarder::Admit(const Deferred& command) {
@@ -63,9 +64,10 @@ void Forwarder::Forward(uint32_t partition, raft::NodeId leader, Deferred comman
   const bool looks = !queue.held || queue.to == raft::kNobody;  // No call in flight blocks it.
   if (looks && command.forward_deadline_ms == 0) command.forward_deadline_ms = now_ms + timeout_ms;
   const CallHeader header{sender_, shard_, queue.attempt, ++last_id_};
-  queue.held = queue.held || leader == raft::kNobody ||
-               !events_.send(leader, partition, header, *command.call, term);
   Call call{.id = header.id, .partition = partition, .to = leader, .command = std::move(command)};
+  queue.held = queue.held || leader == raft::kNobody ||
+               !events_.send(leader, partition, header, *call.command.call,
+                             {term, call.room.Offer(call.command.room, memory_)});
   call.client = call.command.call->caller.client;
   if (queue.held) return queue.calls.push_back(std::move(call));
 
@@ -86,6 +88,7 @@ void Forwarder::Release(const Call& call) {
   assert(bytes_ >= call.command.capped_bytes());
   --calls_;
   bytes_ -= call.command.capped_bytes();
+  granted_bytes_ -= call.room.granted_bytes();
 }
 
 // Null unless a reply or a receipt is expected.
@@ -128,9 +131,9 @@ void Forwarder::NoteTerm(const Call& call) {
   oldest = std::min(oldest, call.term);
 }
 
-bool Forwarder::MovesReply(uint32_t partition, const CallHeader& header) {
-  const Call* call = Find(partition, header.id);
-  return call != nullptr && (call->command.call->transaction || call->command.call->has_script());
+const PartitionCall* Forwarder::CallFor(uint32_t partition, const CallHeader& header) {
+  const Call* call = header.sender == sender_ ? Find(partition, header.id) : nullptr;
+  return call != nullptr ? call->command.call.get() : nullptr;
 }
 
 void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome outcome) {
@@ -139,6 +142,8 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome ou
   switch (outcome.status) {
     case Outcome::Status::kResolved:
       return KeepResolved(outcome.reply, call->command);
+    case Outcome::Status::kNeedsRoom:
+      return OnRoomWanted(*call, outcome.wanted_bytes);
     case Outcome::Status::kThrottled:
       // The leader is alive. It refuses the later calls too, and they must not time out.
       if (call->command.forward_deadline_ms != 0)
@@ -155,9 +160,66 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome ou
   }
 }
 
+// The leader repeats its question until it has an answer.
+void Forwarder::OnRoomWanted(Call& call, size_t bytes) {
+  if (call.wanted_bytes != 0) return;
+  if (bytes != 0 && bytes <= call.room.granted_bytes()) {
+    return events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
+                        {.granted_bytes = call.room.granted_bytes()});
+  }
+  granted_bytes_ -= std::exchange(call.room, {}).granted_bytes();
+  call.wanted_bytes = bytes;
+  call.asked_ms = now_ms_;
+  if (bytes == 0) return;
+  if (call.command.room.policy == ReplyRoom::Policy::kLaterInRound) return RefuseRoom(call);
+  if (!MustReadFirst(call.command.room, memory_) && GrantRoom(call)) return;
+  // A blocked command would hold up the other clients of its key, so it waits in its session.
+  if (call.command.wait || bytes > memory_.limit_bytes()) return RefuseRoom(call);
+  room_waiters_.emplace_back(call.partition, call.id);
+}
+
+bool Forwarder::GrantRoom(Call& call) {
+  // The replies share their link with Raft's entries. Blocked commands ask one after the other.
+  const bool is_link_full = granted_bytes_ >= kReplyBytesWaitingMax && !call.command.wait;
+  if (is_link_full || !call.room.Grant(call.wanted_bytes, memory_)) return false;
+  granted_bytes_ += call.wanted_bytes;
+  events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
+               {.granted_bytes = std::exchange(call.wanted_bytes, 0)});
+  return true;
+}
+
+void Forwarder::RefuseRoom(Call& call) {
+  const size_t bytes = std::exchange(call.wanted_bytes, 0);
+  call.returned_bytes = bytes;
+  const bool returns_later = call.command.room.policy != ReplyRoom::Policy::kWait;
+  if (returns_later) {
+    for (Call& later : queues_.at(call.partition).calls) {
+      if (later.id > call.id && later.client == call.client) later.returned_bytes = bytes;
+    }
+  }
+  events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
+               {.returns_later = returns_later});
+}
+
+void Forwarder::ServeRoomWaiters() {
+  size_t refused_bytes = SIZE_MAX;
+  std::erase_if(room_waiters_, [&](const auto& waiter) {
+    Call* call = Find(waiter.first, waiter.second);
+    if (call == nullptr || call->wanted_bytes == 0) return true;
+    if (call->wanted_bytes < refused_bytes && !MustReadFirst(call->command.room, memory_)) {
+      if (GrantRoom(*call)) return true;
+      refused_bytes = call->wanted_bytes;
+    }
+    if (now_ms_ < call->asked_ms + kRoomWaitMs) return false;
+    RefuseRoom(*call);
+    return true;
+  });
+}
+
 void Forwarder::Complete(Call& call, Outcome outcome) {
   assert(call.state != State::kIdle);  // Only a call that was sent has an outcome.
-  if (outcome.status != Outcome::Status::kMisrouted) PinEarlierCalls(call);
+  const bool is_returned = call.returned_bytes != 0 && resp::WantedMemoryOf(outcome.reply) != 0;
+  if (outcome.status != Outcome::Status::kMisrouted && !is_returned) PinEarlierCalls(call);
   Release(call);
   const OnOutcome answer = std::move(call.command.answer);
   const uint64_t id = call.id;
@@ -286,7 +348,7 @@ void Forwarder::SendBarrier() {
   if (doubtful == nullptr) return barriers_.clear();
   if (now_ms_ < next_barrier_ms_) return;
   const CallHeader header{sender_, shard_, ++last_attempt_, ++last_id_};
-  if (!events_.send(doubtful->to, doubtful->partition, header, BarrierCall(), doubtful->term))
+  if (!events_.send(doubtful->to, doubtful->partition, header, BarrierCall(), {doubtful->term}))
     return;
   barriers_[header.id] = doubtful->term;
   next_barrier_ms_ = now_ms_ + kBarrierEveryMs;
@@ -360,6 +422,7 @@ void Forwarder::Tick(uint64_t now_ms) {
   now_ms_ = now_ms;
   const std::vector<uint64_t> ended = alarms_.TakeDue(now_ms);
   assert((calls_ == 0) == (queues_.empty() && blocked_.empty()));
+  ServeRoomWaiters();
   if (calls_ == 0) return;
   unsettled_.insert(ended.begin(), ended.end());
   ForEachUnsettledCall([this](Call& call) { CheckTimeouts(call); });
@@ -368,7 +431,11 @@ void Forwarder::Tick(uint64_t now_ms) {
   for (Call& call : TakeRetries()) {
     assert(call.repeatable);  // TakeFailed has removed every call that may have run.
     Release(call);
-    if (call.command.forward_deadline_ms != 0 && now_ms >= call.command.forward_deadline_ms) {
+    call.room = {};
+    if (call.returned_bytes != 0) {
+      call.command.answer(Outcome::Refused(resp::LackError(call.returned_bytes)));
+    } else if (call.command.forward_deadline_ms != 0 &&
+               now_ms >= call.command.forward_deadline_ms) {
       call.command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     } else {
       events_.again(call.partition, std::move(call.command));

@@ -19,7 +19,9 @@
 #include <tuple>
 #include <vector>
 
+#include "server/cluster/forwarding/room_grant.h"
 #include "server/partition/execution/deferred.h"
+#include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/receipts.h"
 #include "server/partition/notification/wait_alarms.h"
 
@@ -43,12 +45,22 @@ void Encode(const CallHeader& header, std::string& out);
 // Removes the header from the front of `bytes`. Returns false if there is none.
 bool TakeCallHeader(std::string_view& bytes, CallHeader& header);
 
+// Whether a client's command may change data through the call.
+inline bool IsClientWrite(const PartitionCall& call) {
+  return call.may_write() && !call.strictest()->Has(kInternal);
+}
+
 class Forwarder {
  public:
+  // See CallOrigin.
+  struct Terms {
+    raft::Term term = 0;
+    size_t room_bytes = 0;
+  };
   struct Events {
-    // Sends the call. False: no link, and nothing was sent. For `term` see CallOrigin.
+    // Sends the call. False: no link, and nothing was sent.
     std::function<bool(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                       const PartitionCall& call, raft::Term term)>
+                       const PartitionCall& call, const Terms& terms)>
         send;
     // Ends a call that waits for keys there (BLPOP), since its client has left or was unblocked.
     std::function<void(raft::NodeId to, uint32_t partition, const CallHeader& header,
@@ -56,14 +68,21 @@ class Forwarder {
         end = {};
     // Resubmits a command that did not run to the current leader. It may call Forward at once.
     std::function<void(uint32_t partition, Deferred command)> again;
+    // Answers a leader that has asked for a larger ReplyRoom.
+    std::function<void(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                       const RoomAnswer& answer)>
+        room = {};
   };
 
   static constexpr size_t kCallsMax = 100'000;
   static constexpr size_t kBytesMax = 1 << 30;
   static constexpr size_t kCallBytesMax = 960 << 20;  // Its frame must stay below 1 GiB.
   static constexpr uint64_t kReplyTimeoutMs = 10'000;
+  static constexpr uint64_t kRoomWaitMs = 5000;  // Less than LockQueue::kRemoteWaitMsMax.
 
-  Forwarder(uint64_t sender, uint16_t shard, Events events);
+  // `memory` is for the replies.
+  Forwarder(uint64_t sender, uint16_t shard, Events events,
+            base::BudgetRef memory = base::kUnlimitedMemory);
 
   // Whether the partition has pending calls. Later commands must then pass through Forward too.
   bool busy(uint32_t partition) const { return !queues_.empty() && queues_.contains(partition); }
@@ -73,8 +92,8 @@ class Forwarder {
   // there will be no receipts.
   void Forward(uint32_t partition, raft::NodeId leader, Deferred command, uint64_t now_ms,
                uint64_t timeout_ms, raft::Term term = 0);
-  // Whether the reply goes to its client without a copy, as that of a transaction or script does.
-  bool MovesReply(uint32_t partition, const CallHeader& header);
+  // The call that awaits this reply, or null.
+  const PartitionCall* CallFor(uint32_t partition, const CallHeader& header);
   void OnReply(uint32_t partition, const CallHeader& header, Outcome outcome);
   void OnReceipts(uint32_t partition, CommittedReceipts committed);
   void OnLinkBroken(raft::NodeId node);
@@ -109,6 +128,11 @@ class Forwarder {
     bool repeatable = true;  // False: it may have run, or a later call of its client has.
     bool ended = false;      // Events::end was called.
     Deferred command;
+    RoomGrant room = {};
+    size_t wanted_bytes = 0;  // The leader waits for that much room,
+    uint64_t asked_ms = 0;    // since this time.
+    // Not 0: this room was refused to it, or to an earlier call that it must not overtake.
+    size_t returned_bytes = 0;
 
     bool failed() const { return state == State::kIdle && !repeatable; }
   };
@@ -129,6 +153,10 @@ class Forwarder {
   void NoteTerm(const Call& call);
   void Complete(Call& call, Outcome outcome);
   void PinEarlierCalls(const Call& call);
+  void OnRoomWanted(Call& call, size_t bytes);
+  bool GrantRoom(Call& call);
+  void RefuseRoom(Call& call);
+  void ServeRoomWaiters();
   void LoseReply(Call& call);
   void CheckTimeouts(Call& call);
   void SendBarrier();
@@ -140,11 +168,14 @@ class Forwarder {
   const uint64_t sender_;
   const uint16_t shard_;
   const Events events_;
+  const base::BudgetRef memory_;
   std::map<uint32_t, Queue> queues_;  // By partition; none is empty.
   // Blocking calls that were sent, by id. They may never be answered, so no queue waits for them.
   std::map<uint64_t, Call> blocked_;
   std::set<uint64_t> unsettled_;  // The part of blocked_ that was ended, or has lost its reply.
   WaitAlarms alarms_;
+  std::vector<std::pair<uint32_t, uint64_t>> room_waiters_;  // Partitions and ids, oldest first.
+  size_t granted_bytes_ = 0;
   std::map<uint64_t, raft::Term> barriers_;  // Sent barriers, by id.
   // By partition. No open call that expects a receipt has an earlier term.
   std::map<uint32_t, raft::Term> oldest_terms_;

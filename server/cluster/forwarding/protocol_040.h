@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/little_endian.h"
 #include "raft/core/message.h"
@@ -14,6 +15,11 @@
 #include "server/partition/execution/partition_call.h"
 
 namespace server {
+
+// It stands for a reply of more than kForwardedReplyBytesMax, even if the call has written.
+inline constexpr std::string_view kDroppedReplyOf040 =
+    "-ERR The command ran, but its reply is too large for cluster-forward: ask the node that leads "
+    "the key\r\n";
 
 void PutStepFor040(const PartitionCall::Step& step, std::string& out);  // The step has terms.
 // Reads what follows the kind. Returns false for an unknown kind or malformed bytes.

@@ -48,9 +48,11 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
       }
       return;
     case PeerFrame::kCallReply:
-      return OnCallReply(frame, joined);
+    case PeerFrame::kWriteReply:
+      return OnCallReply(from_id, frame, joined);
     case PeerFrame::kCall:
     case PeerFrame::kCallEnd:
+    case PeerFrame::kCallRoom:
     case PeerFrame::kBatch:
     case PeerFrame::kBatchResults:
     case PeerFrame::kCounts:
@@ -90,12 +92,14 @@ void FrameRouter::OnHeartbeat(raft::NodeId from_node, const HeartbeatRow& row, b
 }
 
 // A large reply may not fit into memory twice.
-void FrameRouter::OnCallReply(const raft::FrameReader::Frame& frame, std::string* joined) {
+void FrameRouter::OnCallReply(raft::NodeId from, const raft::FrameReader::Frame& frame,
+                              std::string* joined) {
   CallHeader header;
   std::string_view reply = frame.payload;
   if (!TakeCallHeader(reply, header)) return;
   if (joined != nullptr) joined->erase(0, joined->size() - reply.size());
-  env_.inbox.OnCallReply(frame.header.partition, header,
+  env_.inbox.OnCallReply(from, frame.header.partition, header,
+                         static_cast<PeerFrame>(frame.header.kind),
                          joined != nullptr ? std::move(*joined) : std::string(reply));
 }
 

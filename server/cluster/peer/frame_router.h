@@ -22,7 +22,7 @@ class FrameRouter {
   void set_out_of_elections(bool out) { out_of_elections_ = out; }
 
  private:
-  void OnCallReply(const raft::FrameReader::Frame& frame, std::string* joined);
+  void OnCallReply(raft::NodeId from, const raft::FrameReader::Frame& frame, std::string* joined);
   void Deliver(const Envelope& envelope, raft::Message&& message);
 
   const PeerEnvironment& env_;

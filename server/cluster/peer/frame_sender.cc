@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/field_codec.h"
 #include "raft/codec.h"
 #include "resp/writer.h"
 #include "server/cluster/forwarding/call_codec.h"
@@ -167,12 +168,25 @@ bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader
 }
 
 void FrameSender::SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                                std::string_view reply) {
-  SendResponse(to, identity_.HeaderFor(PeerFrame::kCallReply, partition), [&](std::string& out) {
+                                PeerFrame kind, std::string_view reply) {
+  SendResponse(to, identity_.HeaderFor(kind, partition), [&](std::string& out) {
     Encode(header, out);
-    if (reply.size() > kForwardedReplyBytesMax)
-      return resp::Writer(out, 2).Error(kReplyTooLargeError);
-    out += reply;
+    if (reply.size() <= kForwardedReplyBytesMax) {
+      out += reply;
+    } else if (kind == PeerFrame::kCallReply) {
+      resp::Writer(out, 2).Error(kTooLargeToReturnError);
+    }
+  });
+}
+
+// It follows the client's calls on their link, so that a refusal can return them all.
+void FrameSender::SendCallRoom(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                               const RoomAnswer& answer) {
+  PeerLink* const link = links_.OrderedLinkTo(to);
+  if (!IsWritable(link)) return;  // The leader asks again.
+  QueueBulk(*link, identity_.HeaderFor(PeerFrame::kCallRoom, partition), [&](std::string& out) {
+    Encode(header, out);
+    base::PutFields(answer, out);
   });
 }
 
@@ -196,7 +210,9 @@ bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, 
 
 void FrameSender::SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.LinkTo(to);
-  if (TakesBulk(link)) return QueueBulk(*link, header, encode);
+  // The room that its receiver has granted bounds the replies of writes.
+  const bool is_of_write = header.kind == static_cast<uint8_t>(PeerFrame::kWriteReply);
+  if (is_of_write ? IsWritable(link) : TakesBulk(link)) return QueueBulk(*link, header, encode);
   if (!MayQueueMore(state_, unsent_.bytes())) return;
   std::string payload;
   encode(payload);

@@ -29,8 +29,10 @@ class FrameSender {
   void SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId to, std::string_view report);
   bool SendCall(raft::NodeId to, uint32_t partition, const CallHeader& header,
                 const PartitionCall& call, const std::optional<CallOrigin>& origin);
-  void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
+  void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header, PeerFrame kind,
                      std::string_view reply);
+  void SendCallRoom(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                    const RoomAnswer& answer);
   void SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header, KeyWait::End end);
   bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes);
 

@@ -74,8 +74,8 @@ void InboundLink::OnReceived(std::string_view bytes) {
   }
 }
 
-// A reply that finds no memory is lost, although its command has run. Heartbeats wait behind it,
-// so the pause must stay well below the election timeout.
+// The reply of a read is dropped if it finds no memory. Heartbeats wait behind it, so the pause
+// must stay well below the election timeout.
 void InboundLink::PauseForMemory() {
   constexpr uint64_t kStepMs = 10;
   if (socket_ == nullptr) return;

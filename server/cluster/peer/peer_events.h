@@ -58,7 +58,8 @@ class PeerInbox {
   // Forwarded calls and their ends, batches, published messages, and the relay.
   virtual void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
                              std::string_view payload) = 0;
-  virtual void OnCallReply(uint32_t partition, const CallHeader& header, std::string reply) = 0;
+  virtual void OnCallReply(raft::NodeId from, uint32_t partition, const CallHeader& header,
+                           PeerFrame kind, std::string reply) = 0;
 };
 
 // Which end of a link has failed to prove a secret.

@@ -114,9 +114,14 @@ class Peers {
                    KeyWait::End end) {
     sender_.SendCallEnd(to, partition, header, end);
   }
-  void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
+  void SendCallRoom(raft::NodeId to, uint32_t partition, const CallHeader& header,
+                    const RoomAnswer& answer) {
+    sender_.SendCallRoom(to, partition, header, answer);
+  }
+  // `kind` is kCallReply or kWriteReply.
+  void SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header, PeerFrame kind,
                      std::string_view reply) {
-    sender_.SendCallReply(to, partition, header, reply);
+    sender_.SendCallReply(to, partition, header, kind, reply);
   }
   bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes) {
     return sender_.SendBatch(to, part, bytes);

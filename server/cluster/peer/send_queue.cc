@@ -10,7 +10,7 @@
 namespace server {
 namespace {
 
-// Its command has run, so it may take the memory of a replica.
+// Its command has run, so it may take the memory of a replica. A kWriteReply asks for none.
 bool IsReply(PeerFrame kind) {
   return kind == PeerFrame::kCallReply || kind == PeerFrame::kBatchResults;
 }
@@ -143,7 +143,8 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
     drops_ = true;
   }
   if (const size_t size = payload_.size() + part.payload.size();
-      is_reply && size > payload_.capacity() && size > memory.limit_bytes() / 32) {
+      (is_reply || kind == PeerFrame::kWriteReply) && size > payload_.capacity() &&
+      size > memory.limit_bytes() / 32) {
     base::Reallocate(payload_, size + size / 4);  // Doubling would take far more than was granted.
   }
   if (!drops_) payload_.append(part.payload.substr(kHeadBytes));

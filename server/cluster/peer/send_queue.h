@@ -77,7 +77,7 @@ class PartJoiner {
 
   // Returns the frame that this part completes, or nullopt. The frame is valid until the next call.
   // A malformed part sets bad(). If `memory` refuses a huge frame of a client, only the header of a
-  // call or of its reply is returned, and other frames are lost.
+  // call or of a kCallReply is returned, and other frames are lost. A kWriteReply is never refused.
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
                                               base::BudgetRef memory);
   // Whether a reply is being joined that has no room yet for `more_bytes` and a copy, and so

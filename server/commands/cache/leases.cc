@@ -1,5 +1,6 @@
 #include "server/commands/cache/leases.h"
 
+#include "server/call/command_memory.h"
 #include "server/call/errors.h"
 #include "server/call/notes.h"
 #include "server/call/numbers.h"
@@ -129,6 +130,9 @@ std::optional<LeasedValue> AcquireLease(Call& call, const storage::HashedKey& ke
   call.set_reads(false);
   if (item != nullptr && item->type() != storage::Type::kString) return call.reply.Fail(kWrongType);
   LeasedValue found{.state = StateOf(call, item)};
+  const bool has_value = found.state == ValueState::kFresh ||
+                         (found.state == ValueState::kStale && options.takes_stale);
+  if (has_value && !MayReply(call, item->string().size())) return std::nullopt;
   const bool is_fresh = found.state == ValueState::kFresh;
   const bool is_due =
       !is_fresh || (item->expires() && item->expire_at_ms() - call.now_ms < options.early_ms);

@@ -244,6 +244,7 @@ void OrderEntries(const SortQuery& query, bool is_set, std::vector<Entry>& entri
 }
 
 void Reply(Call& call, const SortQuery& query, std::span<const Entry> entries) {
+  call.reply.AllowOverflow();
   call.reply.Array(entries.size() * std::max<size_t>(query.get.size(), 1));
   storage::IntegerBuffer digits;
   for (const Entry& entry : entries) {

@@ -254,6 +254,7 @@ void SortGeoMatches(std::vector<GeoMatch>& matches, const SearchQuery& query) {
 void ReplyGeoMatches(Call& call, const std::vector<GeoMatch>& matches, const SearchQuery& query) {
   const size_t details =
       size_t{query.with_distance} + size_t{query.with_hash} + size_t{query.with_point};
+  call.reply.AllowOverflow();
   call.reply.Array(matches.size());
   for (const GeoMatch& match : matches) {
     if (details > 0) call.reply.Array(details + 1);

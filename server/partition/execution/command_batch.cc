@@ -1,5 +1,6 @@
 #include "server/partition/execution/command_batch.h"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 
@@ -89,9 +90,9 @@ size_t BeginBatchResult(std::string& out) {
 }
 
 void EndBatchResult(const BatchResult& result, size_t offset, std::string& out) {
-  const ResultHead head{result.index,  result.status,
-                        result.term,   result.written,
-                        result.age_ms, static_cast<uint32_t>(out.size() - offset - sizeof head)};
+  const size_t size = std::min(out.size() - offset - sizeof(ResultHead), kUnsizedResultBytes);
+  const ResultHead head{result.index,   result.status, result.term,
+                        result.written, result.age_ms, static_cast<uint32_t>(size)};
   std::memcpy(&out[offset], &head, sizeof head);
 }
 
@@ -103,8 +104,9 @@ void PutBatchResult(const BatchResult& result, std::string& out) {
 
 std::optional<BatchResult> TakeBatchResult(base::Reader& in) {
   const auto head = in.Take<ResultHead>();
+  const size_t size = head.size == kUnsizedResultBytes ? in.rest() : head.size;
   const BatchResult result{head.index,   head.status, head.term,
-                           head.written, head.age_ms, in.TakeBytes(head.size)};
+                           head.written, head.age_ms, in.TakeBytes(size)};
   if (!in.ok() || result.status > BatchResult::Status::kVouched) return std::nullopt;
   return result;
 }

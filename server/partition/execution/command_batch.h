@@ -133,6 +133,8 @@ struct BatchResult {
 // The results:  header | (index u32 | status u8 | term u32 | written u64 | age_ms u32 | size u32 |
 //                         reply)*
 // BeginBatchResult returns an offset. Append the reply, and then call EndBatchResult.
+// A reply of kUnsizedResultBytes or more must be the last of its message.
+inline constexpr size_t kUnsizedResultBytes = UINT32_MAX;
 size_t BeginBatchResult(std::string& out);
 void EndBatchResult(const BatchResult& result, size_t offset, std::string& out);
 void PutBatchResult(const BatchResult& result, std::string& out);

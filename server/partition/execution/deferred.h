@@ -15,6 +15,7 @@
 #include "server/partition/execution/caller.h"
 #include "server/partition/execution/gate.h"
 #include "server/partition/execution/outcome.h"
+#include "server/partition/execution/reply_room.h"
 #include "storage/tier/value_reads.h"
 
 namespace server {
@@ -50,10 +51,13 @@ struct Deferred {
   std::shared_ptr<const PartitionCall> call;
   std::shared_ptr<const PartitionCall> local_call;  // What `run` runs, if that is a call.
   ColdValues cold;
+  ReplyRoom room;
   // When the search for a remote leader ends, by the slow clock. 0: it has not begun.
   uint64_t forward_deadline_ms = 0;
   std::shared_ptr<KeyWait> wait;  // Set for a local client's blocking command.
 
+  // The limit of its reply, or 0. A local client's reply asks this node's budget instead.
+  size_t reply_bytes_max() const { return caller.remote ? room.bytes : 0; }
   // For the limits of queues. One huge value must not fill them, or other commands would fail.
   size_t capped_bytes() const { return std::min<size_t>(bytes, 8 << 20); }
 };

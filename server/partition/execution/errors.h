@@ -57,16 +57,14 @@ inline constexpr std::string_view kUnknownUserError =
     "NOPERM The node that leads this key does not know the user";
 inline constexpr std::string_view kTooLargeToForwardError =
     "ERR The command is too large to forward: send it to the node that leads the key";
+inline constexpr std::string_view kTooLargeToReturnError =
+    "ERR The reply would be too large to forward: send the command to the node that leads the key";
 // The session adds EXECABORT.
 inline constexpr std::string_view kTransactionTooLargeError = "ERR it cannot write so much at once";
 // Between nodes only: the sender must look for the leader again.
 inline constexpr std::string_view kCallRefusedError = "MOVED 0 :0";
 // The same, but the sender must first read its queued replies.
 inline constexpr std::string_view kCallThrottledError = "MOVED 0 :0 throttled";
-// The command has run. Nodes recognize this error by its text, so the text must stay that of 0.4.0.
-inline constexpr std::string_view kReplyTooLargeError =
-    "ERR The command ran, but its reply is too large for cluster-forward: ask the node that leads "
-    "the key";
 // The outcome is unknown.
 inline constexpr std::string_view kUncertainError =
     "UNCERTAIN The command may or may not have been executed: leadership was lost before it was "

@@ -288,7 +288,7 @@ void Execution::EndReserveWrite() {
                                         bool has_written) {
   const Command& command = *request.command;
   const bool has_effects = IsScript(command) || (has_written && MayChangeKeys(command));
-  reply.EndReply(has_effects && savepoint_ == nullptr);
+  reply.EndReply();
   const bool has_failed = IsScript(command) || !reply.failure().empty();
   if (has_failed && savepoint_ != nullptr) return;  // The savepoint is abandoned.
   if (!has_failed || has_effects) return memory_.Forget();
@@ -337,7 +337,8 @@ Gate Execution::Execute(const Request& request, resp::Writer& reply) {
   Call call(request.args, reply, environment_, ContextFor(request, flags));
   if (request.first_key) call.set_first_key(*request.first_key);
   const size_t queued = notifier_.size();
-  reply.BeginReply(environment_.memory);
+  reply.BeginReply(environment_.memory,
+                   /*is_final=*/(flags & kWrite) != 0 && savepoint_ == nullptr);
   if (environment_.tap != nullptr && environment_.tap->IsDue()) [[unlikely]] {
     RunSampled(request, call);
   } else {

@@ -2,6 +2,7 @@
 // for the client.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -33,7 +34,9 @@ struct Outcome {
     kUnsupported,  // the leader runs an older version;
     kSpans,        // it is a script that needs other partitions or values on disk. No reply;
 
-    kMisrouted,  // the slots of its partition have changed; see next_map.h.
+    kMisrouted,  // the slots of its partition have changed; see next_map.h;
+    // its reply exceeds its ReplyRoom. Another outcome follows. Only other nodes get this one.
+    kNeedsRoom,
     // It has blocked,
     kRoleChanged,  // until its leader stepped down or became unreachable;
     kUnblocked,    // until CLIENT UNBLOCK ERROR;
@@ -45,6 +48,9 @@ struct Outcome {
   static Outcome Of(Status status, std::string_view error);
   static Outcome Refused(std::string_view error) { return Of(Status::kRefused, error); }
   static Outcome Misrouted();
+  static Outcome NeedsRoom(size_t bytes) {
+    return {.status = Status::kNeedsRoom, .wanted_bytes = bytes};
+  }
   // Classifies a reply that has passed as bytes, by the errors that Of writes.
   static Outcome Recognize(std::string reply);
 
@@ -56,6 +62,8 @@ struct Outcome {
   std::string reply = {};
   // With kSpans: the slot of the script's first key. Its partition may be enough.
   std::optional<uint16_t> slot = {};
+  // With kNeedsRoom: the size of the reply, or 0 if the call gives back what it was granted.
+  size_t wanted_bytes = 0;
 };
 
 using OnOutcome = std::function<void(Outcome)>;

@@ -9,6 +9,7 @@
 #include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
+#include "server/call/replies_ok.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/replica_count.h"
 #include "server/partition/execution/savepoint.h"
@@ -53,11 +54,26 @@ Gate RunDirectly(const PartitionCall& call, Partition& partition, std::string& o
   return {};
 }
 
+// The last two arguments of Run.
+struct RunTerms {
+  BlockRequest* block;
+  size_t reply_bytes_max;
+
+  bool IsExceededBy(size_t bytes) const { return reply_bytes_max != 0 && bytes > reply_bytes_max; }
+};
+
+// For a call that was undone because of a reply of that size.
+Outcome OutcomeOfLargeReply(size_t bytes) {
+  if (bytes > kForwardedReplyBytesMax) return Outcome::Refused(kTooLargeToReturnError);
+  return Outcome::NeedsRoom(bytes);
+}
+
 // Returns nullopt if the call was undone.
-std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome) {
+std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition, Outcome& outcome,
+                                const RunTerms& terms) {
   Savepoint savepoint(partition, call.may_span);
   const size_t begin = outcome.reply.size();
-  const Gate gate = RunDirectly(call, partition, outcome.reply, /*block=*/nullptr);
+  const Gate gate = RunDirectly(call, partition, outcome.reply, terms.block);
   if (savepoint.lacks_memory()) {
     base::Truncate(outcome.reply, begin);
     savepoint.Undo();
@@ -69,6 +85,12 @@ std::optional<Gate> RunUndoably(const PartitionCall& call, Partition& partition,
   if (savepoint.abandoned()) {
     savepoint.Undo();
     outcome = {.status = Outcome::Status::kSpans, .slot = savepoint.wanted_slot()};
+    return std::nullopt;
+  }
+  if (const size_t bytes = outcome.reply.size(); terms.IsExceededBy(bytes)) {
+    std::string().swap(outcome.reply);
+    savepoint.Undo();
+    outcome = OutcomeOfLargeReply(bytes);
     return std::nullopt;
   }
   savepoint.Keep();
@@ -85,7 +107,8 @@ bool MayContinue(const PartitionCall& call, const Command& next, Partition& part
          partition.Admit(next, call.caller.stale, partition.monotonic_ms()) == Admission::kYes;
 }
 
-Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outcome) {
+Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outcome,
+                 const RunTerms& terms) {
   std::string replies;
   size_t count = 0;
   Gate last;
@@ -97,8 +120,12 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
     const size_t begin = replies.size();
     resp::Writer writer(replies, call.caller.resp_version);
     const Gate gate = RunStep(call, step, partition, writer);
-    if (savepoint.abandoned()) {
-      replies.resize(begin);
+    if (savepoint.abandoned() || terms.IsExceededBy(replies.size())) {
+      if (count == 0) {
+        outcome = savepoint.abandoned() ? Outcome{Outcome::Status::kSpans}
+                                        : OutcomeOfLargeReply(replies.size());
+      }
+      base::Truncate(replies, begin);
       savepoint.Undo();
       if (count > 0) partition.execution().set_wanted_bytes(0);  // The earlier scripts stand.
       break;
@@ -107,10 +134,7 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
     ++count;
     last = {std::max(last.index, gate.index), std::max(last.read, gate.read)};
   }
-  if (count == 0) {
-    outcome.status = Outcome::Status::kSpans;
-    return {};
-  }
+  if (count == 0) return {};
   resp::Writer(outcome.reply, 2).Array(count);
   base::Append(outcome.reply, std::move(replies));
   if (last.index == partition.entry().index()) last.read = 0;  // See StepRunner::Run.
@@ -118,12 +142,13 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
 }
 
 Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
-              BlockRequest* block) {
-  if (call.pipeline) return RunPipeline(call, partition, outcome);
+              const RunTerms& terms) {
+  if (call.pipeline) return RunPipeline(call, partition, outcome, terms);
   const storage::ValueTier& tier = partition.keyspace().tier();
-  const bool is_undoable = call.may_span || NeedsSavepoint(call);
-  const std::optional<Gate> gate = is_undoable ? RunUndoably(call, partition, outcome)
-                                               : RunDirectly(call, partition, outcome.reply, block);
+  const bool is_undoable = call.may_span || terms.reply_bytes_max != 0 || NeedsSavepoint(call);
+  const std::optional<Gate> gate = is_undoable
+                                       ? RunUndoably(call, partition, outcome, terms)
+                                       : RunDirectly(call, partition, outcome.reply, terms.block);
   if (partition.execution().wanted_bytes() != 0 || outcome.status == Outcome::Status::kRefused)
     return {};
   if (tier.has_missed()) {
@@ -139,15 +164,15 @@ Gate RunSteps(const PartitionCall& call, Partition& partition, Outcome& outcome,
 }
 
 Gate RunCounted(const PartitionCall& call, Partition& partition, Outcome& outcome,
-                BlockRequest* block) {
-  if (call.caller.counted_by == raft::kNobody) return RunSteps(call, partition, outcome, block);
+                const RunTerms& terms) {
+  if (call.caller.counted_by == raft::kNobody) return RunSteps(call, partition, outcome, terms);
   KeyCounts& counts = partition.state().key_counts();
   KeyCounts apart;
   counts.SwapLookups(apart);
   partition.services().BeginRemoteCall(call);
-  const Gate gate = RunSteps(call, partition, outcome, block);
+  const Gate gate = RunSteps(call, partition, outcome, terms);
   counts.SwapLookups(apart);
-  partition.services().EndRemoteCall(call, apart, outcome.reply, block);
+  partition.services().EndRemoteCall(call, apart, outcome.reply, terms.block);
   return gate;
 }
 
@@ -166,6 +191,17 @@ const Command* PartitionCall::strictest() const {
 bool PartitionCall::has_script() const {
   return std::ranges::any_of(
       steps, [](const Step& step) { return step.command != nullptr && IsScript(*step.command); });
+}
+
+bool PartitionCall::returns_values() const {
+  return std::ranges::any_of(steps, [this](const Step& step) {
+    const Command* command = step.command;
+    if (command == nullptr) return false;
+    if (!command->Has(kWrite))
+      return !command->Has(kInternal) && (transaction || IsScript(*command));
+    if (command->verb() != Verb::kSetString) return WriteReturnsValues(*command, {});
+    return step.args.size() > 3 && WriteReturnsValues(*command, step.views());
+  });
 }
 
 size_t PartitionCall::bytes() const {
@@ -231,9 +267,11 @@ bool IsScriptCall(const PartitionCall& call) {
   return call.steps.front().command == &commands::kShareScript;
 }
 
-Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block) {
+Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, BlockRequest* block,
+         size_t reply_bytes_max) {
+  const RunTerms terms{block, reply_bytes_max};
   partition.execution().set_wanted_bytes(0);
-  if (!call.origin) return RunCounted(call, partition, outcome, block);
+  if (!call.origin) return RunCounted(call, partition, outcome, terms);
   // The sender repeats the call once its term has ended, or its barrier is logged, without a
   // receipt.
   const raft::Term term = call.origin->term;
@@ -241,7 +279,7 @@ Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome, Bloc
     outcome = Outcome::Of(Outcome::Status::kNotLeader);
     return {};
   }
-  const Gate gate = RunCounted(call, partition, outcome, block);
+  const Gate gate = RunCounted(call, partition, outcome, terms);
   const std::string_view reply = outcome.reply;
   const bool may_run_again = partition.execution().wanted_bytes() != 0;
   if (term != 0 && partition.serving() && !reply.empty() && !may_run_again) {

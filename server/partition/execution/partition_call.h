@@ -42,7 +42,8 @@ struct CallOrigin {
   bool touches = true;
   bool tracks = false;       // CLIENT TRACKING covers this call.
   bool no_loop = false;      // See TrackingClient.
-  bool only_client = false;  // The rest is left out.
+  bool only_client = false;  // The fields above are left out, except for `client`.
+  uint64_t room_bytes = 0;   // See ReplyRoom.
   bool operator==(const CallOrigin&) const = default;
 };
 
@@ -100,6 +101,9 @@ struct PartitionCall {
   const Command* strictest() const;
   bool may_write() const { return (strictest()->flags & (kWrite | kMayWrite)) != 0; }
   bool has_script() const;
+  // Whether it needs a ReplyRoom: its reply may hold stored values, and it is no single read, whose
+  // reply the client's node could drop.
+  bool returns_values() const;
   size_t bytes() const;  // Estimates its memory use.
 };
 
@@ -142,9 +146,10 @@ PartitionCall ScriptCall(std::optional<std::string_view> source, ScriptTerms ter
 bool IsScriptCall(const PartitionCall& call);
 
 // Runs an admitted call on the partition's thread and fills the empty `outcome`. Pass `block` if a
-// single-step call may block; see Call::Block.
+// single-step call may block; see Call::Block. The call is undone if its reply exceeds a
+// `reply_bytes_max` other than 0; see ReplyRoom.
 Gate Run(const PartitionCall& call, Partition& partition, Outcome& outcome,
-         BlockRequest* block = nullptr);
+         BlockRequest* block = nullptr, size_t reply_bytes_max = 0);
 // The same for a call that has neither an origin nor `may_span`. It appends to `reply`.
 Gate RunPlainly(const PartitionCall& call, Partition& partition, std::string& reply);
 

@@ -198,7 +198,7 @@ class StepRunner {
   bool ExpectShortReply() {
     writer_.BeginReply(partition_.execution().memory().get());
     const bool fits = writer_.Expect(resp::kShortReplyBytes);
-    writer_.EndReply(/*has_effects=*/false);
+    writer_.EndReply();
     writer_.BeginReply(base::kUnlimitedMemory);
     return fits;
   }

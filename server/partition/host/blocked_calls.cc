@@ -20,6 +20,8 @@ constexpr uint64_t kOfferMs = 100;
 constexpr uint64_t kRetryMs = 30;
 constexpr uint64_t kPollMs = 50;
 constexpr uint64_t kReplyMemoryWaitMs = 30'000;
+// The client's node answers at once. The later clients of the key wait meanwhile.
+constexpr uint64_t kRoomAnswerWaitMs = 1000;
 constexpr size_t kRemoteBytesAtOnce = 2 << 20;  // A link drops what exceeds its queue.
 
 bool OnlyAwaits(const Command& command) { return &command == &commands::kAwaitKeys; }
@@ -82,6 +84,13 @@ void Unblock(const Deferred& command, KeyWait::End end) {
   command.answer(Outcome::Replied(commands::NullArrayReply(command.call->caller.resp_version)));
 }
 
+// A command may stay blocked for ever, and must not hold its node's memory meanwhile.
+void GiveBackRoom(Deferred& command) {
+  if (!command.room.is_granted || command.room.wanted_bytes != 0) return;
+  command.room = {.bytes = base::kUnreservedBytes};
+  command.answer(Outcome::NeedsRoom(0));
+}
+
 // Returns 0 if there is no deadline.
 uint64_t DeadlineOf(const PartitionCall& call, int64_t timeout_ms, uint64_t now_ms) {
   if (timeout_ms == 0) return 0;
@@ -108,17 +117,27 @@ BlockedCalls::Counts BlockedCalls::Count() const {
   return counts;
 }
 
-void BlockedCalls::Run(Deferred command) {
+size_t BlockedCalls::Run(Deferred& command) {
   // The client may have left during the wait for a leader. An element popped now would be lost.
   const KeyWait::End end = EndOf(command);
-  if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) return Unblock(command, end);
+  if (end == KeyWait::End::kGone || end == KeyWait::End::kLinkLost) {
+    Unblock(command, end);
+    return 0;
+  }
   UseResolvedArguments(command);
   BlockRequest request;
   Outcome outcome;
-  const Gate gate = server::Run(*command.call, partition_, outcome, &request);
-  if (!request.keys.empty()) return Park(std::move(command), std::move(request));
-  MarkAnswered(command);
-  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  const Gate gate =
+      server::Run(*command.call, partition_, outcome, &request, command.reply_bytes_max());
+  if (outcome.status == Outcome::Status::kNeedsRoom) return outcome.wanted_bytes;
+  if (request.keys.empty()) {
+    MarkAnswered(command);
+    replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  } else {
+    GiveBackRoom(command);
+    Park(std::move(command), std::move(request));
+  }
+  return 0;
 }
 
 void BlockedCalls::Park(Deferred command, BlockRequest request) {
@@ -149,6 +168,7 @@ Deferred BlockedCalls::Take(Entry entry) {
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
   if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
+  asking_.erase(entry->first);
   polling_.erase(entry->first);
   blocked_.erase(entry);
   return command;
@@ -231,6 +251,14 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
       locked_out_.insert(key);
       return;
     }
+    if (command.room.wanted_bytes != 0) {
+      if (partition_.monotonic_ms() >= command.room.asked_ms + kRoomAnswerWaitMs) {
+        RefuseForRoom(entry);
+        continue;
+      }
+      locked_out_.insert(key);
+      return;
+    }
     const bool only_awaits = OnlyAwaits(*command.command);
     if (!only_awaits && !partition_.locked().empty() &&
         partition_.locked().Conflicts(ClaimOf(command))) {
@@ -239,9 +267,12 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     }
     BlockRequest request{.keys = {}, .timeout_ms = 0, .args = {}, .changed = &key.name};
     Outcome outcome;
-    const Gate gate = server::Run(*command.call, partition_, outcome, &request);
+    const Gate gate =
+        server::Run(*command.call, partition_, outcome, &request, command.reply_bytes_max());
     if (!request.keys.empty()) continue;
-    if (WaitsForMemory(entry->second, outcome)) {
+    const bool needs_room = outcome.status == Outcome::Status::kNeedsRoom;
+    if (needs_room) AskForRoom(entry, outcome.wanted_bytes);
+    if (needs_room || WaitsForMemory(entry->second, outcome)) {
       locked_out_.insert(key);
       return;
     }
@@ -257,6 +288,40 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
       return;
     }
   }
+}
+
+void BlockedCalls::AskForRoom(Entry entry, size_t bytes) {
+  Deferred& command = entry->second.command;
+  asking_.insert(entry->first);
+  command.room.wanted_bytes = bytes;
+  command.room.asked_ms = partition_.monotonic_ms();
+  command.answer(Outcome::NeedsRoom(bytes));
+}
+
+// Its session waits for memory, and then sends the command again.
+void BlockedCalls::RefuseForRoom(Entry entry) {
+  const Deferred command = Take(entry);
+  MarkAnswered(command);
+  command.answer(Outcome::Refused(resp::LackError(command.room.wanted_bytes)));
+}
+
+void BlockedCalls::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) {
+  const auto asker = std::ranges::find_if(
+      asking_, [&](uint64_t id) { return blocked_.at(id).command.call->receipt == call; });
+  if (asker == asking_.end()) return;
+  const uint64_t id = *asker;
+  asking_.erase(asker);
+  Blocked& blocked = blocked_.at(id);
+  for (const std::string& key : blocked.keys)
+    partition_.key_waits().KeyChanged(DatabaseOf(blocked.command), key);
+  if (answer.granted_bytes == 0) {
+    RefuseForRoom(blocked_.find(id));
+  } else {
+    blocked.command.room = {.bytes = answer.granted_bytes, .is_granted = true};
+  }
+  ServeChanged();
+  if (const auto still = blocked_.find(id); still != blocked_.end())
+    GiveBackRoom(still->second.command);
 }
 
 bool BlockedCalls::WaitsForMemory(Blocked& blocked, Outcome& outcome) {

@@ -31,8 +31,10 @@ class BlockedCalls {
   };
   Counts Count() const;
 
-  // Runs an admitted kBlocking command. Its call must have one step.
-  void Run(Deferred command);
+  // Takes and runs an admitted kBlocking command, whose call must have one step. If the reply
+  // exceeds its ReplyRoom, it leaves the command alone and returns the reply's size instead of 0.
+  [[nodiscard]] size_t Run(Deferred& command);
+  void OnRoom(const ReceiptKey& call, const RoomAnswer& answer);
   // Call it after keys may have changed and before the next client's command.
   void ServeChanged();
   // Call it after each step of a transaction. Marks the keys as changed whose clients were skipped
@@ -69,6 +71,8 @@ class BlockedCalls {
   void Poll(uint64_t monotonic_ms);
   bool MayRun(const Deferred& command) const;
   void Serve(const KeyWaits::Key& key);
+  void AskForRoom(Entry entry, size_t bytes);
+  void RefuseForRoom(Entry entry);
   bool WaitsForMemory(Blocked& blocked, Outcome& outcome);
   Deferred Take(Entry entry);
 
@@ -79,6 +83,7 @@ class BlockedCalls {
   WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;  // Or short of memory. The next tick serves them.
   std::map<KeyWaits::Key, Offer> offered_;
+  std::set<uint64_t> asking_;   // For a larger ReplyRoom.
   std::set<uint64_t> polling_;  // See BlockRequest::polls.
   uint64_t next_poll_ms_ = 0;
   uint64_t last_ = 0;

@@ -6,12 +6,15 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "base/large_string.h"
 #include "server/call/command.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
+#include "server/call/replies_ok.h"
 #include "server/call/ticks.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
+#include "server/partition/execution/savepoint.h"
 #include "server/partition/host/reply_congestion.h"
 #include "server/partition/replica/replica_id.h"
 
@@ -23,6 +26,11 @@ using Fate = BatchResult::Status;
 // Further commands are skipped. Small commands may have large replies, which must fit the link.
 constexpr size_t kResultBytesMax = 4 << 20;
 constexpr size_t kKeptResultBytesMax = 256 << 10;
+
+// A batch runs a kReadsIfFresh command only if it reads.
+bool TakesValues(const Command& command, std::span<const std::string_view> args) {
+  return command.Has(kWrite) && !command.Has(kReadsIfFresh) && WriteReturnsValues(command, args);
+}
 
 // Returns `results` with `failure` in place of each.
 std::string FailAll(std::string_view results, const Outcome& failure) {
@@ -255,12 +263,21 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
   Partition& partition = host.partition();
   Gates& gates = partition.gates();
   const size_t reply_begin = results_.size();
+  const bool takes_values = client.caller.remote && TakesValues(*next.command, next.parsed.args);
   Gate gate;
   if (service.wants == BatchWants::kAges) {
     gates.BeginCommand();
     gate = gates.GateOfRead();
   } else if (refusal.empty()) {
-    gate = Execute(next, client);
+    const std::optional<Gate> ran =
+        takes_values ? ExecuteUndoably(next, client) : Execute(next, client);
+    if (!ran) [[unlikely]] {
+      base::Truncate(results_, reply_begin);
+      result.status = client.fate = Fate::kDeclined;
+      EndBatchResult(result, offset, results_);
+      return host.deferred().AfterDirectCommand();
+    }
+    gate = *ran;
   } else {
     resp::Writer(results_, 2).Error(refusal);
   }
@@ -279,11 +296,12 @@ void CommandBatchRunner::RunOne(const Parsed& next) {
       ReplaceByVoucher(partition, service.replica_use, reply_begin))
     result.status = Fate::kVouched;
   EndBatchResult(result, offset, results_);
-  if (!partition.IsOpen(gate)) Hold(host, gate, wrote, offset);
+  const bool leaves_apart = takes_values || results_.size() - offset >= kUnsizedResultBytes;
+  if (leaves_apart || !partition.IsOpen(gate)) Hold(host, gate, wrote, offset);
   host.deferred().AfterDirectCommand();
 }
 
-Gate CommandBatchRunner::Execute(const Parsed& next, Client& client) {
+std::optional<Gate> CommandBatchRunner::Execute(const Parsed& next, Client& client) {
   const size_t begin = results_.size();
   resp::Writer reply(results_, client.caller.resp_version);
   reply.set_is_copied(true);
@@ -296,10 +314,23 @@ Gate CommandBatchRunner::Execute(const Parsed& next, Client& client) {
   // The sender may repeat this command, so the later ones must not run first.
   if (reply.rest() == resp::Writer::Rest::kReplaced) client.fate = Fate::kSkipped;
   if (is_timed) Charge(client, ReadTicks() - began);
-  if (results_.size() - begin > (header_.sender.remote() ? kForwardedReplyBytesMax : UINT32_MAX)) {
-    results_.resize(begin);
-    reply.Error(kReplyTooLargeError);
+  // Only a read, or a write that ExecuteUndoably takes back, has such a reply.
+  if (client.caller.remote && results_.size() - begin > kForwardedReplyBytesMax)
+    return std::nullopt;
+  return gate;
+}
+
+// The sender has reserved nothing for the values. A call can ask it for room; see ReplyRoom.
+std::optional<Gate> CommandBatchRunner::ExecuteUndoably(const Parsed& next, Client& client) {
+  const size_t begin = results_.size();
+  Savepoint savepoint(next.host->partition(), /*may_span=*/false);
+  const std::optional<Gate> gate = Execute(next, client);
+  client.value_bytes += results_.size() - begin;
+  if (savepoint.abandoned() || client.value_bytes > base::kUnreservedBytes) {
+    savepoint.Undo();
+    return std::nullopt;
   }
+  savepoint.Keep();
   return gate;
 }
 
@@ -315,10 +346,12 @@ void CommandBatchRunner::Charge(Client& client, uint64_t ticks) {
 }
 
 // Moves the result at `offset`. A write shares its gate with no later entry, whose failure would
-// report the write as not executed.
+// report the write as not executed. Nor does it share a message with a huge reply, which the sender
+// may have to drop.
 void CommandBatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset) {
   const auto last = std::ranges::find(held_.rbegin(), held_.rend(), &host, &Held::host);
-  const bool joins = last != held_.rend() && (!last->wrote || gate.index <= last->gate.index);
+  const bool joins = last != held_.rend() && results_.size() - offset <= kResultBytesMax &&
+                     (!last->wrote || gate.index <= last->gate.index);
   Held& held = joins ? *last : held_.emplace_back();
   if (!joins) {
     held.host = &host;

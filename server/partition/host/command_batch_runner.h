@@ -48,8 +48,9 @@ class CommandBatchRunner {
   struct Client {
     Caller caller;
     BatchService service;
-    uint64_t number = 0;  // Counts the clients of all batches.
-    uint64_t ticks = 0;   // Of its commands that may be slow.
+    uint64_t number = 0;     // Counts the clients of all batches.
+    uint64_t ticks = 0;      // Of its commands that may be slow.
+    size_t value_bytes = 0;  // What its writes have returned to another node.
     // Once one of its commands has not run, this is the result of the later ones.
     BatchResult::Status fate = BatchResult::Status::kRan;
   };
@@ -82,7 +83,9 @@ class CommandBatchRunner {
   void SetRequest(const Parsed& next, const Client& client);
   void Repeat(const Parsed& next, const Client& client);
   BatchResult::Status Admit(const Parsed& next, const Client& client, std::string_view& refusal);
-  Gate Execute(const Parsed& next, Client& client);
+  // Both return nullopt if the command is declined after all, and has changed nothing.
+  std::optional<Gate> Execute(const Parsed& next, Client& client);
+  std::optional<Gate> ExecuteUndoably(const Parsed& next, Client& client);
   bool ReplaceByVoucher(Partition& partition, ReplicaUse use, size_t reply_begin);
   void Charge(Client& client, uint64_t ticks);
   void Hold(PartitionHost& host, Gate gate, bool wrote, size_t offset);

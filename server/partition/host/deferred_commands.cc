@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/field_codec.h"
+#include "resp/memory_errors.h"
 #include "server/call/errors.h"
 #include "server/call/lease_read.h"
 #include "server/call/peer_commands.h"
@@ -154,7 +155,8 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;
   if (may_block) {
     const ColdValues held = std::exchange(command.cold, {});
-    blocked_.Run(std::move(command));
+    if (const size_t bytes = blocked_.Run(command); bytes != 0)
+      AwaitRoom(std::move(command), bytes, has_waited);
   } else {
     RunAtOnce(std::move(command), has_waited, is_nested);
   }
@@ -171,7 +173,8 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
   partition_.execution().set_wanted_bytes(0);
   Outcome outcome;
   const Gate gate = command.run ? command.run(partition_, outcome.reply)
-                                : server::Run(*command.call, partition_, outcome);
+                                : server::Run(*command.call, partition_, outcome, /*block=*/nullptr,
+                                              command.reply_bytes_max());
   const size_t wanted_bytes = partition_.execution().wanted_bytes();
   if (may_miss) {
     std::vector<storage::ValueHandle> missed = partition_.keyspace().tier().TakeMissed();
@@ -182,6 +185,8 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
       return lock_queue_.Repeat(std::move(command), has_waited, partition_.state().slow_ms());
     }
   }
+  if (outcome.status == Outcome::Status::kNeedsRoom)
+    return AwaitRoom(std::move(command), outcome.wanted_bytes, has_waited);
   const uint64_t now_ms = partition_.state().slow_ms();
   const bool has_time =
       command.cold.last_deadline_ms == 0 || now_ms < command.cold.last_deadline_ms;
@@ -191,6 +196,32 @@ void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nest
     return lock_queue_.Repeat(std::move(command), has_waited, now_ms);
   }
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+}
+
+void DeferredCommands::AwaitRoom(Deferred command, size_t bytes, bool has_waited) {
+  const uint64_t now_ms = partition_.state().slow_ms();
+  command.cold.handles.clear();
+  command.room.wanted_bytes = bytes;
+  command.room.asked_ms = now_ms;
+  command.answer(Outcome::NeedsRoom(bytes));
+  lock_queue_.Repeat(std::move(command), has_waited, now_ms);
+}
+
+void DeferredCommands::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) {
+  status_.set_quiet(false);
+  status_.RequestFlush();
+  blocked_.OnRoom(call, answer);
+  std::vector<Deferred> refused = lock_queue_.OnRoom(call, answer);
+  if (refused.empty()) return;
+  const uint64_t client = refused.front().caller.client;
+  const Outcome refusal = Outcome::Refused(resp::LackError(refused.front().room.wanted_bytes));
+  std::erase_if(waiting_, [&](const Deferred& command) {
+    if (!answer.returns_later || command.caller.client != client) return false;
+    waiting_bytes_ -= command.capped_bytes();
+    refused.push_back(command);
+    return true;
+  });
+  for (const Deferred& command : refused) command.answer(refusal);
 }
 
 void DeferredCommands::RunStep(Deferred command, bool has_waited) {

@@ -48,6 +48,7 @@ class DeferredCommands {
     return has_waiting() || HasLocks() || partition_.keyspace().has_cold_values();
   }
   void OnValuesArrived() { lock_queue_.OnValuesArrived(); }
+  void OnRoom(const ReceiptKey& call, const RoomAnswer& answer);
   // Call it after a command that bypassed Submit, once its reply is complete.
   void AfterDirectCommand() {
     status_.RequestFlush();
@@ -79,6 +80,7 @@ class DeferredCommands {
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
   void RunAtOnce(Deferred command, bool has_waited, bool is_nested);
+  void AwaitRoom(Deferred command, size_t bytes, bool has_waited);
   void RunStep(Deferred command, bool has_waited);
   void RunChunk(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }

@@ -97,7 +97,29 @@ void LockQueue::Repeat(Deferred command, bool has_waited, uint64_t now_ms) {
 }
 
 bool LockQueue::HasValues(Deferred& command, bool is_first) {
-  return !has_values_ || has_values_(command, is_first);
+  return command.room.wanted_bytes == 0 && (!has_values_ || has_values_(command, is_first));
+}
+
+std::vector<Deferred> LockQueue::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) {
+  auto entry = std::ranges::find_if(waiters_, [&call](const auto& each) {
+    const Deferred& command = each.second.command;
+    return command.room.wanted_bytes != 0 && command.call->receipt == call;
+  });
+  if (entry == waiters_.end()) return {};
+  blocked_at_.reset();
+  if (answer.granted_bytes != 0) {
+    entry->second.command.room = {.bytes = answer.granted_bytes, .is_granted = true};
+    return {};
+  }
+  const uint64_t client = entry->second.command.caller.client;
+  std::vector<Deferred> refused;
+  refused.push_back(Take(entry++));
+  while (answer.returns_later && entry != waiters_.end()) {
+    const auto later = entry++;
+    if (later->first.is_command && later->second.command.caller.client == client)
+      refused.push_back(Take(later));
+  }
+  return refused;
 }
 
 bool LockQueue::IsFreeFor(const StepRequest& lock) {
@@ -189,6 +211,7 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
 }
 
 void LockQueue::Tick(uint64_t now_ms) {
+  constexpr uint64_t kAskAgainMs = 200;  // A link may lose the question or its answer.
   if (has_advanced_) advances_until_ms_ = now_ms + kWaitMsMax;
   has_advanced_ = false;
   bool awaits_room = false;  // This waiter or an earlier one.
@@ -196,7 +219,12 @@ void LockQueue::Tick(uint64_t now_ms) {
   for (auto next = waiters_.begin(); next != waiters_.end();) {
     const auto entry = next++;
     const ColdValues& cold = entry->second.command.cold;
-    awaits_room = awaits_room || cold.wanted_bytes != 0;
+    ReplyRoom& room = entry->second.command.room;
+    if (room.wanted_bytes != 0 && now_ms >= room.asked_ms + kAskAgainMs) {
+      room.asked_ms = now_ms;
+      entry->second.command.answer(Outcome::NeedsRoom(room.wanted_bytes));
+    }
+    awaits_room = awaits_room || cold.wanted_bytes != 0 || room.wanted_bytes != 0;
     const bool advances = entry->first.is_command && (awaits_room || now_ms < advances_until_ms_);
     if (now_ms >= (advances ? cold.last_deadline_ms : entry->second.deadline_ms))
       late.push_back(Take(entry));
@@ -206,8 +234,8 @@ void LockQueue::Tick(uint64_t now_ms) {
   bool is_disk = false;  // Later commands may have waited only for their client's earlier ones.
   for (const Deferred& command : late) {
     const ColdValues& cold = command.cold;
-    if (cold.wanted_bytes != 0) {
-      command.answer(Outcome::Refused(resp::LackError(cold.wanted_bytes)));
+    if (const size_t wanted = std::max(cold.wanted_bytes, command.room.wanted_bytes); wanted != 0) {
+      command.answer(Outcome::Refused(resp::LackError(wanted)));
       continue;
     }
     is_disk = is_disk || cold.is_postponed || !cold.have_arrived() ||
@@ -218,7 +246,11 @@ void LockQueue::Tick(uint64_t now_ms) {
 
 std::vector<Deferred> LockQueue::TakeAll() {
   std::vector<Deferred> all;
-  while (!empty()) all.emplace_back(Take(waiters_.begin())).cold = {};
+  while (!empty()) {
+    Deferred& command = all.emplace_back(Take(waiters_.begin()));
+    command.cold = {};
+    command.room.wanted_bytes = 0;
+  }
   return all;
 }
 

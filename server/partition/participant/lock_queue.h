@@ -1,6 +1,7 @@
 // The commands and transactions that wait for locks, served by rank. A command ranks behind all
 // transactions that it has found, and behind the earlier commands of its client.
-// They wait here for values on disk and for memory too, because that must keep the same orders.
+// They wait here for values on disk, for memory and for a larger ReplyRoom too, because that must
+// keep the same orders.
 #pragma once
 
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "server/partition/execution/deferred.h"
+#include "server/partition/execution/receipts.h"
 #include "server/partition/participant/lock_table.h"
 
 namespace server {
@@ -50,6 +52,8 @@ class LockQueue {
   // Takes back a command that has missed values or memory. If Serve has run it, it keeps its place.
   void Repeat(Deferred command, bool has_waited, uint64_t now_ms);
   void OnValuesArrived() { blocked_at_.reset(); }
+  // If that call waits here for room and gets none, takes it out, with those that it returns.
+  std::vector<Deferred> OnRoom(const ReceiptKey& call, const RoomAnswer& answer);
 
   // For a step that must not wait: no transaction holds its keys, and nothing waits for them.
   bool IsFreeFor(const StepRequest& lock);

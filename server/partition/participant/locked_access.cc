@@ -32,6 +32,9 @@ namespace {
 // A reply is built, encoded, and then sent or decoded.
 constexpr size_t kStepReplyCopies = 3;
 
+constexpr std::string_view kNoMemoryToReplyError =
+    "ERR The command was executed, but its reply is too large for the server's memory";
+
 // A listed collection that is cold. It has no fields that could expire and change its size.
 constexpr uint64_t kUnknownSize = UINT64_MAX;
 

@@ -6,10 +6,11 @@
 #include <vector>
 
 #include "base/system_random.h"
+#include "resp/memory_errors.h"
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/call_codec.h"
+#include "server/cluster/forwarding/protocol_040.h"
 #include "server/cluster/peer/send_queue.h"
-#include "server/partition/execution/errors.h"
 
 namespace server {
 namespace {
@@ -42,7 +43,9 @@ CallSender::CallSender(ShardLoop& loop, HostTable& hosts, Peers& peers, Partitio
       forwarder_(base::RandomBits(), static_cast<uint16_t>(loop.index()),
                  {.send = std::bind_front(&CallSender::Send, this),
                   .end = std::bind_front(&Peers::SendCallEnd, &peers),
-                  .again = std::bind_front(&PartitionsApi::Submit, &router)}),
+                  .again = std::bind_front(&PartitionsApi::Submit, &router),
+                  .room = std::bind_front(&Peers::SendCallRoom, &peers)},
+                 loop.state().memory),
       shared_scripts_(loop, loop.state().time, base::RandomBits(), {.timeout_ms = 1000}) {}
 
 // A call from another node is not passed on. That node looks for the leader itself.
@@ -50,6 +53,9 @@ bool CallSender::Forward(uint32_t partition, raft::NodeId leader, Deferred& comm
   const Settings& settings = loop_.settings();
   if (!command.caller.IsForwarded(settings.forwards()) || !command.call || command.caller.remote)
     return false;
+  if (command.room.bytes == 0 && partition != kControlGroup && command.call->returns_values())
+    command.room.bytes = base::kUnreservedBytes;
+  if (command.room.bytes != 0 && loop_.instruments()) loop_.instruments()->Adjust(command.room);
   // Only a node with a replica sees receipts.
   const PartitionHost* host = hosts_.FindStarted(partition);
   const bool gets_receipts =
@@ -68,16 +74,17 @@ bool CallSender::WantsReceipts(const PartitionCall& call) const {
 }
 
 bool CallSender::Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
-                      const PartitionCall& call, raft::Term term) {
+                      const PartitionCall& call, const Forwarder::Terms& terms) {
   std::optional<CallOrigin> origin;
   const bool needs_origin = WantsReceipts(call) || call.caller.tracks || !call.caller.touches;
   if (needs_origin && partition != kControlGroup) {
-    origin = OriginOf(call, term, loop_.monotonic_ms());
-  } else if (call.caller.client != 0) {
+    origin = OriginOf(call, terms.term, loop_.monotonic_ms());
+  } else if (call.caller.client != 0 || terms.room_bytes != 0) {
     // A command that waits for a lock holds up the later ones of its own client only. The leader
     // also names the client in its RemoteCounts.
     origin = {.client = call.caller.client, .only_client = true};
   }
+  if (origin) origin->room_bytes = terms.room_bytes;
   if (!SentScripts::Concern(call)) return peers_.SendCall(to, partition, header, call, origin);
 
   const auto completed =
@@ -112,17 +119,29 @@ void CallSender::ShareScript(std::optional<std::string_view> source, std::functi
                        .done = [done = std::move(done)](auto) { done(); }});
 }
 
-void CallSender::OnReply(uint32_t partition, const CallHeader& header, std::string reply) {
-  if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
+// The reply of a read has no room, and will be copied.
+bool CallSender::MustDrop(const PartitionCall& call, size_t reply_bytes) const {
   const base::BudgetRef memory = loop_.state().memory;
-  if (reply.size() > base::kUnreservedBytes &&
-      reply.size() > UnaskedBytesOf(PeerFrame::kCallReply, memory) &&
-      !forwarder_.MovesReply(partition, header) &&
-      !base::MayAllocate(memory, base::MemoryUse::kReplica, reply.size()))
-    reply.clear();
-  // PartJoiner also leaves only the header of a reply that finds no memory.
-  Outcome outcome = reply.empty() ? Outcome::Of(Outcome::Status::kReplied, kReplyTooLargeError)
-                                  : DecodeOutcome(std::move(reply));
+  return reply_bytes > UnaskedBytesOf(PeerFrame::kCallReply, memory) && !call.returns_values() &&
+         !IsClientWrite(call) && !base::MayAllocate(memory, base::MemoryUse::kReplica, reply_bytes);
+}
+
+void CallSender::OnReply(raft::NodeId from, uint32_t partition, const CallHeader& header,
+                         PeerFrame kind, std::string reply) {
+  if (header.attempt == kScriptAttempt) return shared_scripts_.OnReply(header.sender, header.id);
+  // PartJoiner leaves only the header of a reply that it has dropped.
+  const bool is_dropped = reply.empty() || reply == kDroppedReplyOf040;
+  if (is_dropped || (kind == PeerFrame::kCallReply && reply.size() > base::kUnreservedBytes)) {
+    const PartitionCall* call = forwarder_.CallFor(partition, header);
+    if (call == nullptr) return;
+    if (is_dropped && IsClientWrite(*call))  // Only a leader of 0.4.0 lets that happen.
+      return forwarder_.OnReply(partition, header, Outcome::Of(Outcome::Status::kUnknown));
+    if (is_dropped || MustDrop(*call, reply.size())) std::string(resp::kRefusedReply).swap(reply);
+  }
+  Outcome outcome = DecodeOutcome(std::move(reply));
+  // A call that this node has given up would hold up its client's later calls.
+  if (outcome.wanted_bytes != 0 && forwarder_.CallFor(partition, header) == nullptr)
+    return peers_.SendCallRoom(from, partition, header, {});
   // The leader may have flushed its scripts.
   if (outcome.reply.starts_with("-NOSCRIPT ")) sent_scripts_.clear();
   forwarder_.OnReply(partition, header, std::move(outcome));

@@ -28,7 +28,8 @@ class CallSender {
   // See ScriptsApi.
   void ShareScript(std::optional<std::string_view> source, std::function<void()> done);
 
-  void OnReply(uint32_t partition, const CallHeader& header, std::string reply);
+  void OnReply(raft::NodeId from, uint32_t partition, const CallHeader& header, PeerFrame kind,
+               std::string reply);
   void OnLinkBroken(raft::NodeId node) { shared_scripts_.Recheck(/*lost=*/node); }
   // The node may have restarted, or not have received the scripts that it was sent.
   void ForgetScriptsOf(raft::NodeId node) { sent_scripts_.erase(node); }
@@ -39,7 +40,8 @@ class CallSender {
  private:
   bool WantsReceipts(const PartitionCall& call) const;
   bool Send(raft::NodeId to, uint32_t partition, const CallHeader& header,
-            const PartitionCall& call, raft::Term term);
+            const PartitionCall& call, const Forwarder::Terms& terms);
+  bool MustDrop(const PartitionCall& call, size_t reply_bytes) const;
 
   ShardLoop& loop_;
   HostTable& hosts_;

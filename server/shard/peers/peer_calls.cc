@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/field_codec.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/cluster/forwarding/call_codec.h"
@@ -44,13 +45,18 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   CallHeader header;
   if (!TakeCallHeader(payload, header)) return;
   std::optional<PartitionCall> call = DecodePartitionCall(payload);
-  const auto answer = [this, from, partition, header](Outcome outcome) {
+  const size_t room_bytes = call ? RoomOf(*call) : 0;
+  const bool runs_once = call && (room_bytes != 0 || IsClientWrite(*call));
+  const auto answer = [this, from, partition, header, runs_once](Outcome outcome) {
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)
       refused_calls_.Refused(header, partition);
     if (outcome.status == Outcome::Status::kNotLeader) redirected_ms_ = loop_.monotonic_ms();
     counts_.Flush(from);
-    peers_.SendCallReply(from, partition, header, EncodeOutcome(std::move(outcome)));
+    const bool is_of_write = runs_once && loop_.state().topology->protocol_version > kProtocolOf040;
+    peers_.SendCallReply(from, partition, header,
+                         is_of_write ? PeerFrame::kWriteReply : PeerFrame::kCallReply,
+                         EncodeOutcome(std::move(outcome)));
   };
   if (payload.empty())
     return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
@@ -93,6 +99,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
                               "ERR This node is no member of its cluster any more"));
   }
   command.answer = answer;
+  command.room.bytes = room_bytes;
   if (payload.size() > base::kUnreservedBytes && partition != kControlGroup && !Reserve(command))
     return;
   if ((command.command->flags & kBlocking) != 0) {
@@ -105,6 +112,13 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
     waits_.Add(from, header, command.wait);
   }
   router_.Submit(partition, std::move(command));
+}
+
+// A node of 0.4.0 names no room, and cannot be asked for any.
+size_t PeerCalls::RoomOf(const PartitionCall& call) const {
+  if (call.origin && call.origin->room_bytes != 0) return call.origin->room_bytes;
+  const bool may_be_of_040 = loop_.state().topology->protocol_version <= kProtocolOf040;
+  return may_be_of_040 && call.returns_values() ? kForwardedReplyBytesMax : 0;
 }
 
 // Reserves the copies of a client's large write until it is answered, or answers it. Its sender
@@ -145,6 +159,16 @@ void PeerCalls::OnCallEnd(std::string_view payload) {
   if (!TakeCallHeader(payload, header) || payload.size() != 1) return;
   if (static_cast<uint8_t>(payload[0]) > static_cast<uint8_t>(KeyWait::End::kError)) return;
   waits_.End(header, static_cast<KeyWait::End>(payload[0]));
+}
+
+void PeerCalls::OnCallRoom(uint32_t partition, std::string_view payload) {
+  CallHeader header;
+  if (!TakeCallHeader(payload, header)) return;
+  const std::optional<RoomAnswer> answer = base::DecodeFields<RoomAnswer>(payload);
+  PartitionHost* host = hosts_.FindStarted(partition);
+  if (!answer || host == nullptr) return;
+  loop_.UpdateTime();
+  host->deferred().OnRoom({header.sender, header.id}, *answer);
 }
 
 bool PeerCalls::IsCongested(raft::NodeId to, uint32_t partition) const {

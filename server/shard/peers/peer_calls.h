@@ -27,6 +27,7 @@ class PeerCalls {
   void OnCall(raft::NodeId from, uint32_t partition, std::string_view payload);
   // The caller ends a blocking command.
   void OnCallEnd(std::string_view payload);
+  void OnCallRoom(uint32_t partition, std::string_view payload);
   void OnLinkBroken(raft::NodeId node) {
     waits_.OnLinkBroken(node);
     for (const auto& host : hosts_.all()) host->partition().watches().Disown();
@@ -35,6 +36,7 @@ class PeerCalls {
   uint64_t redirected_ms() const { return redirected_ms_; }
 
  private:
+  size_t RoomOf(const PartitionCall& call) const;
   bool Reserve(Deferred& command);
   bool IsCongested(raft::NodeId to, uint32_t partition) const;
   void AdoptOrigin(raft::NodeId from, PartitionCall& call);

@@ -151,13 +151,19 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
   } else if (kind == PeerFrame::kCallEnd && exists) {
     HandleOn(shard_, group.IndexOf(partition), payload,
              [](Shard& owner, std::string_view bytes) { owner.peer_calls().OnCallEnd(bytes); });
+  } else if (kind == PeerFrame::kCallRoom && exists) {
+    HandleOn(shard_, group.IndexOf(partition), payload,
+             [partition](Shard& owner, std::string_view bytes) {
+               owner.peer_calls().OnCallRoom(partition, bytes);
+             });
   }
 }
 
-void PeerDispatch::OnCallReply(uint32_t partition, const CallHeader& header, std::string reply) {
+void PeerDispatch::OnCallReply(raft::NodeId from, uint32_t partition, const CallHeader& header,
+                               PeerFrame kind, std::string reply) {
   if (header.shard >= shard_.group().size()) return;
-  auto deliver = [partition, header, reply = std::move(reply)](Shard& caller) mutable {
-    caller.call_sender().OnReply(partition, header, std::move(reply));
+  auto deliver = [from, partition, header, kind, reply = std::move(reply)](Shard& caller) mutable {
+    caller.call_sender().OnReply(from, partition, header, kind, std::move(reply));
   };
   if (header.shard == shard_.index()) return deliver(shard_);
   shard_.group().On(header.shard, std::move(deliver));

@@ -30,7 +30,8 @@ class PeerDispatch final : public LinkEvents, public PeerInbox {
   void OnDigest(const Envelope& envelope, std::string_view report) override;
   void OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t partition,
                      std::string_view payload) override;
-  void OnCallReply(uint32_t partition, const CallHeader& header, std::string reply) override;
+  void OnCallReply(raft::NodeId from, uint32_t partition, const CallHeader& header, PeerFrame kind,
+                   std::string reply) override;
 
  private:
   Shard& shard_;

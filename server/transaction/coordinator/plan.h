@@ -40,6 +40,7 @@ class Plan {
     ByPartition<LockRequest> locks = {};  // If there are any, OnLocked is called again.
     ByPartition<Work> work = {};
     bool relays = false;  // The round passes on a piece, and does not make later ones longer.
+    ByPartition<size_t> reply_bytes = {};  // What the work will return; see ReserveReplies.
   };
 
   virtual ~Plan() = default;

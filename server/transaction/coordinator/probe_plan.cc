@@ -85,8 +85,11 @@ class ProbePlan final : public Plan {
     ByPartition<std::vector<std::string>> found;
     for (auto& [partition, reply] : granted) found[partition] = std::move(reply.replies);
     Rewritten rewritten = rule_.rewrite(command_, TakeInOrder(found));
+    Next next;
     if (pops_many() && !rewritten.commands.empty()) {
-      const size_t bytes = ReplyBytesOf(rewritten.commands.front().key, found);
+      const size_t key = rewritten.commands.front().key;
+      const size_t bytes = ReplyBytesOf(key, found);
+      next.reply_bytes[PartitionOf(key)] = bytes;
       lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
       if (!lack_error_.empty()) return {.error = lack_error_};
     }
@@ -94,7 +97,6 @@ class ProbePlan final : public Plan {
     reply_ = std::move(rewritten.reply);
     if (found_nothing_) reply_ = if_empty_.reply;
     needs_replies_ = !found_nothing_ && reply_.empty();
-    Next next;
     for (OneKeyCommand& each : rewritten.commands) {
       Work& work = next.work[PartitionOf(each.key)];
       work.resp_version = command_.resp_version;

@@ -11,6 +11,7 @@
 #include "resp/reply_type.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies_ok.h"
+#include "server/partition/execution/errors.h"
 #include "server/transaction/coordinator/plan.h"
 
 namespace server {
@@ -37,6 +38,20 @@ inline size_t ProbedReplyBytes(const ByPartition<StepReply>& granted) {
   return bytes;
 }
 
+// The same for each partition. It leaves out the long elements that follow the probes' replies in
+// `locks`.
+inline ByPartition<size_t> ReplyBytesByPartition(const ByPartition<StepReply>& granted,
+                                                 const ByPartition<LockRequest>& locks = {}) {
+  ByPartition<size_t> bytes;
+  for (const auto& [partition, reply] : granted) {
+    const auto lock = locks.find(partition);
+    const size_t probes = lock != locks.end() ? lock->second.probes.size() : SIZE_MAX;
+    for (size_t i = 0; i < std::min(probes, reply.replies.size()); ++i)
+      bytes[partition] += resp::IntegerOf<size_t>(reply.replies[i]).value_or(0);
+  }
+  return bytes;
+}
+
 // The part of ProbedReplyBytes that the memory for long elements covers. It holds only one.
 inline size_t LongestElementBytes(const ByPartition<LockRequest>& locks,
                                   const ByPartition<StepReply>& granted) {
@@ -54,6 +69,23 @@ inline std::string RefusalOfReplies(base::BudgetRef memory, size_t reply_bytes) 
   const size_t bytes = kCoordinatorReplyCopies * reply_bytes;
   if (base::MayAllocate(memory, base::MemoryUse::kWork, bytes)) return {};
   return resp::LackError(memory.PlanRetry(bytes, /*kept_bytes=*/0));
+}
+
+// Holds the memory for the replies of other nodes, so that no other transaction counts on it. A
+// local participant does that itself. Returns like RefusalOfReplies.
+inline std::string ReserveReplies(const CoordinatorEnvironment& env,
+                                  const ByPartition<size_t>& reply_bytes,
+                                  base::Reservation& memory) {
+  size_t needed = 0;
+  for (const auto& [partition, bytes] : reply_bytes) {
+    if (!env.leads || env.leads(partition)) continue;
+    if (bytes > kForwardedReplyBytesMax) return std::string(kTooLargeToReturnError);
+    needed += kCoordinatorReplyCopies * bytes;
+  }
+  if (needed <= base::kUnreservedBytes) return {};
+  memory = base::Reservation(env.workspace.memory, base::MemoryUse::kWork);
+  if (memory.Grow(needed)) return {};
+  return resp::LackError(env.workspace.memory.PlanRetry(needed, /*kept_bytes=*/0));
 }
 
 }  // namespace server

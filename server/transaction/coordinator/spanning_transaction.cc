@@ -9,6 +9,7 @@
 #include "server/call/replies.h"
 #include "server/sampling/key_sampler.h"
 #include "server/transaction/coordinator/commit_choice.h"
+#include "server/transaction/coordinator/reply_probes.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -135,6 +136,8 @@ void SpanningTransaction::OnRenewed(Replies replies) {
   const uint64_t before_ms = now_ms();
   Plan::Next next = plan_->OnLocked(std::exchange(granted_, {}));
   if (!next.error.empty()) return Fail(Refusal(next.error));
+  const std::string lack = ReserveReplies(context_.env, next.reply_bytes, reply_memory_);
+  if (!lack.empty()) return Fail(Refusal(lack));
   if (next.relays) lifetime_.OnRelayed();
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
   lifetime_.AddScriptTime(now_ms() - before_ms);  // Sending a step reads the clock.
@@ -421,10 +424,7 @@ bool SpanningTransaction::Succeeded(const Replies& replies) {
   }
   for (const auto& [partition, reply] : replies) {
     if (reply.status == Status::kFailed && !IsWorthRetrying(reply.failure)) {
-      // kReplyTooLargeError would tell the client that its command has run.
-      const std::string_view error =
-          reply.error == kReplyTooLargeError ? kNoMemoryToReadError : reply.error;
-      Fail(Outcome::Of(reply.failure, error), FailedAlike(replies, reply.error));
+      Fail(Outcome::Of(reply.failure, reply.error), FailedAlike(replies, reply.error));
       return false;
     }
     if (reply.status == Status::kWatchedChanged) {
@@ -448,6 +448,7 @@ void SpanningTransaction::KeepReplies(Replies replies) {
 
 // If an abort is lost, the locks expire.
 void SpanningTransaction::Abort() {
+  reply_memory_ = {};
   for (const auto& [partition, share] : shares_)
     context_.sender.Send(partition, {.kind = Kind::kAbort, .id = id_});
 }
@@ -483,6 +484,7 @@ void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partit
 void SpanningTransaction::Answer(Outcome outcome) {
   assert(!ended_);
   ended_ = true;
+  reply_memory_ = {};
   ReportCost();
   client_.answer(std::move(outcome));
 }

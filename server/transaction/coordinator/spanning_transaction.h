@@ -157,6 +157,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   std::optional<Conditional> conditional_;  // Set if it commits in one round.
   ByPartition<PartitionCall> commit_;  // The steps of the round that commits, until it is sent.
   IterationTime commit_sent_;
+  base::Reservation reply_memory_;
 };
 
 }  // namespace server

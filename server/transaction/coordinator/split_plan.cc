@@ -41,7 +41,7 @@ class SplitPlan final : public Plan {
     const size_t bytes = ProbedReplyBytes(granted) - LongestElementBytes(locks_, granted);
     lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
     if (!lack_error_.empty()) return {.error = lack_error_};
-    return {.work = work_};
+    return {.work = work_, .reply_bytes = ReplyBytesByPartition(granted, locks_)};
   }
 
   void OnCommitted() override {

@@ -139,7 +139,7 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   for (const auto& [partition, reply] : granted_) {
     if (std::ranges::count(reply.replies, kIsAwaited) > 0) LetBlockedClientsGoFirst(partition);
   }
-  Next next;
+  Next next{.reply_bytes = ReplyBytesByPartition(granted_)};
   ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
     Work& work = next.work[portion.partition];
     const std::vector<std::string_view>& args = run.Read(portion).args;

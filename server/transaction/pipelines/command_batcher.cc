@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "resp/memory_errors.h"
 #include "server/call/replies_ok.h"
 #include "server/partition/execution/request_copies.h"
 
@@ -38,6 +39,13 @@ bool HasFailed(Result status) {
 bool ReturnsValues(CommandRun& run, const RunPortion& portion) {
   const Command& command = run.CommandOf(portion);
   return command.Has(kWrite) && WriteReturnsValues(command, run.Read(portion).args);
+}
+
+ReplyRoom RoomOfPortion(CommandRun& run, const RunPortion& portion, size_t value_bytes) {
+  if (!ReturnsValues(run, portion)) return {};
+  const bool is_first = &portion == run.portions().data();
+  return {.bytes = FirstRoomBytes(value_bytes, is_first),
+          .policy = is_first ? ReplyRoom::Policy::kFirstOfRound : ReplyRoom::Policy::kLaterInRound};
 }
 
 void KeepAge(const BatchResult& result, RunPortion& portion) {
@@ -103,15 +111,18 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
   assert(!run->needs_one_instant());
   const size_t bytes = ShortenToCalls(*run);
   call_bytes_ += bytes;
-  run->value_bytes -= run->value_bytes / 2;  // One long reply must not slow down the whole run.
+  // One long reply must not slow down the whole run.
+  const size_t value_bytes = std::exchange(run->value_bytes, run->value_bytes / 2);
   run->batches = {.unanswered = run->portions().size(), .call_bytes = bytes};
-  context_.sender.Post([this, run] {
+  context_.sender.Post([this, run, value_bytes] {
     for (RunPortion& portion : run->portions()) {
       const CommandList::Item& item = run->commands()[portion.command];
       PartitionCall call = CallOf(*item.command, run->Read(portion).args, item.database, 2);
       SetCaller(call, run->options.caller, /*may_span=*/false);
       call.caller.slot_epoch = portion.slot_epoch;
-      context_.sender.Submit(portion.partition, DeferredOf(std::move(call), item.slot),
+      Deferred command = DeferredOf(std::move(call), item.slot);
+      command.room = RoomOfPortion(*run, portion, value_bytes);
+      context_.sender.Submit(portion.partition, std::move(command),
                              [this, run, &portion](Outcome outcome) {
                                OnCallAnswered(run, portion, std::move(outcome));
                              });
@@ -122,11 +133,9 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
 // A call takes many times the memory of a small command. A run gets half of what the others leave,
 // and always a little, so that calls for a partition without a leader hold up nobody else.
 //
-// The values that writes return count too, because they pile up until the round ends and cannot be
-// asked for again. The first such write shows how large they are.
+// The room for the replies counts too, because they pile up until the round ends.
 size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   constexpr size_t kLeastBytes = 8 << 10;
-  constexpr size_t kValueBytesMin = 16 << 10;   // Long values may follow short ones.
   constexpr size_t kSharedBytesMax = 32 << 20;  // Well within Forwarder::kCallsMax.
   const size_t shared =
       run.portions().size() == 1
@@ -135,13 +144,9 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   const size_t most = std::max(kLeastBytes, (shared - std::min(shared, call_bytes_)) / 2);
   size_t bytes = 0;
   size_t units = 0;
-  for (bool has_values = false; units < run.portions().size() && bytes < most; ++units) {
+  for (; units < run.portions().size() && bytes < most; ++units) {
     const RunPortion& portion = run.portions()[units];
-    if (ReturnsValues(run, portion)) {
-      if (has_values && run.value_bytes == 0) break;
-      has_values = true;
-      bytes += std::max(run.value_bytes, kValueBytesMin);
-    }
+    if (ReturnsValues(run, portion)) bytes += FirstRoomBytes(run.value_bytes, /*is_first=*/false);
     bytes += kCallOverheadBytes + run.RawOf(portion).size();
   }
   if (bytes >= most && units < run.round_units()) run.Narrow(units);
@@ -150,8 +155,10 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
 }
 
 void CommandBatcher::OnCallAnswered(const RunPtr& run, RunPortion& portion, Outcome outcome) {
+  const size_t wanted_bytes = resp::WantedMemoryOf(outcome.reply);
+  if (wanted_bytes != 0) run->batches.lacked_memory = true;
   if (ReturnsValues(*run, portion))
-    run->value_bytes = std::max(run->value_bytes, outcome.reply.size());
+    run->value_bytes = std::max({run->value_bytes, outcome.reply.size(), wanted_bytes});
   if (outcome.status != Outcome::Status::kMisrouted) run->SetOutcome(portion, std::move(outcome));
   if (--run->batches.unanswered == 0) OnCallsAnswered(run);
 }
@@ -159,6 +166,7 @@ void CommandBatcher::OnCallAnswered(const RunPtr& run, RunPortion& portion, Outc
 // The portions that are still open were misrouted.
 void CommandBatcher::OnCallsAnswered(const RunPtr& run) {
   call_bytes_ -= run->batches.call_bytes;
+  if (run->batches.lacked_memory) run->PostponeReturnedCalls();
   const auto is_open = [](const RunPortion& portion) {
     return portion.state == RunPortion::State::kOpen;
   };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cassert>
+#include <set>
 #include <utility>
 
 #include "base/large_string.h"
@@ -112,7 +113,10 @@ std::string CommandRun::TakeReply(const Unit& unit) {
   if (unit.reply_size == reply_bytes_.size()) return std::exchange(reply_bytes_, {});
   if (unit.reply_begin + unit.reply_size == reply_bytes_.size())
     return base::SplitOff(reply_bytes_, unit.reply_begin);
-  return reply_bytes_.substr(unit.reply_begin, unit.reply_size);
+  std::string reply;
+  reply.reserve(unit.reply_size);
+  base::MoveBytes(std::span(reply_bytes_).subspan(unit.reply_begin, unit.reply_size), reply);
+  return reply;
 }
 
 size_t CommandRun::EndOf(size_t unit) const {
@@ -358,27 +362,29 @@ void CommandRun::SetReply(Portion& portion, std::string_view reply, Outcome::Sta
 }
 
 void CommandRun::SetOutcome(Portion& portion, Outcome outcome) {
-  const bool is_lone_value = portions_.size() == 1 && reply_bytes_.empty() &&
-                             outcome.reply.size() > base::kUnreservedBytes && !outcome.is_error() &&
-                             CommandOf(portion).Has(kWrite);
-  // The run does not copy it, so it is enough that the process survives with it.
-  if (!is_lone_value || !base::Reservation(memory, base::MemoryUse::kReplica).Grow(1))
+  if (outcome.reply.size() <= base::kUnreservedBytes || outcome.is_error() ||
+      !MustKeepReply(CommandOf(portion)))
     return SetReply(portion, outcome.reply, outcome.status);
-  reply_bytes_ = std::move(outcome.reply);
   portion.state = PortionState::kRan;
   portion.failure = Outcome::Status::kReplied;
-  portion.reply_begin = 0;
-  portion.reply_size = reply_bytes_.size();
+  portion.reply_begin = reply_bytes_.size();
+  portion.reply_size = outcome.reply.size();
+  base::Append(reply_bytes_, std::move(outcome.reply));
+}
+
+// Such a reply has found its memory before the commit. A transaction may have deleted what its
+// reads return.
+bool CommandRun::MustKeepReply(const Command& command) const {
+  return writes_ && (command.Has(kWrite) || needs_one_instant_);
 }
 
 // The earlier replies count, because they are copied when the buffer grows and when they are taken.
 void CommandRun::AppendIfMemory(const Command& command, std::string_view reply) {
   // A read cannot run again behind a write, which may have deleted what it has read.
   base::Reservation reserved(memory, writes_ ? base::MemoryUse::kReplica : base::MemoryUse::kWork);
-  if (reserved.Grow(reply_bytes_.size() + reply.size())) {
+  if (MustKeepReply(command) || reserved.Grow(reply_bytes_.size() + reply.size())) {
+    base::MakeRoom(reply_bytes_, reply_bytes_.size() + reply.size());
     reply_bytes_ += reply;
-  } else if (writes_ && command.Has(kWrite)) {
-    reply_bytes_ += resp::kLostReply;
   } else {
     reply_bytes_ += resp::PostponedReply(reply_bytes_.size() + 2 * reply.size());
   }
@@ -431,6 +437,20 @@ void CommandRun::PostponeBehindFailure() {
     return portion.state == PortionState::kOpen && CommandOf(portion).Has(kWrite);
   };
   if (std::ranges::any_of(behind, is_open_write)) PostponeFrom(behind.front().unit);
+}
+
+void CommandRun::PostponeReturnedCalls() {
+  std::set<uint32_t> overtaken;  // Partitions.
+  for (size_t i = portions_.size(); i-- > 1;) {
+    Portion& portion = portions_[i];
+    if (portion.state == PortionState::kOpen) continue;
+    const std::string_view reply = ReplyOf(portion);
+    if (!resp::IsError(reply) || portion.failure == Outcome::Status::kUnknown) {
+      overtaken.insert(portion.partition);
+    } else if (resp::WantedMemoryOf(reply) != 0 && !overtaken.contains(portion.partition)) {
+      portion.state = PortionState::kPostponed;
+    }
+  }
 }
 
 void CommandRun::PostponeFrom(uint32_t unit) {

@@ -149,6 +149,9 @@ class CommandRun {
   // Fails each unanswered unit that has such a portion.
   void FailWhere(base::FunctionRef<bool(const Portion&)> fails, const Outcome& failure);
 
+  // After calls: leaves those that have lacked memory to the next round, except for the first,
+  // which has waited already, and those that a later call has overtaken.
+  void PostponeReturnedCalls();
   void PostponeFrom(uint32_t unit);  // Leaves this unit and the later ones to the next round.
   // The same behind a failed unit, if a write follows. In an ordered run, no write takes effect
   // before the earlier errors have gone to the client.
@@ -168,8 +171,9 @@ class CommandRun {
     bool rechecks = false;
     bool must_wait = false;
     bool lost_read = false;
+    bool lacked_memory = false;  // One of its calls.
   } batches;
-  size_t value_bytes = 0;  // About the longest recent reply of a write that returns values, or 0.
+  size_t value_bytes = 0;  // About the longest recent reply with a ReplyRoom; see FirstRoomBytes.
 
   // The first unit whose reply has found no memory, and behind which no write has run.
   struct Postponed {
@@ -182,6 +186,7 @@ class CommandRun {
 
  private:
   bool Writes(const Command& command) const;
+  bool MustKeepReply(const Command& command) const;
   void AppendIfMemory(const Command& command, std::string_view reply);
   void FollowMap();
   size_t EndOf(size_t unit) const;

@@ -134,7 +134,7 @@ void Workspace::Dispatch(const Nested& nested) {
   if (page) nested.reply.Raw(*page);
   if (way == Way::kHere && !page) RunHere(nested, carry ? &*carry : nullptr);
   if (nested.reply.overflowed()) error_ = commands::kNoMemoryForCommand;
-  nested.reply.EndReply(/*has_effects=*/true);
+  nested.reply.EndReply();
   has_guessed_ = lacks();
   progress_.commands_after_guess += has_guessed_ ? 1 : 0;
   if (has_guessed_) return;
@@ -169,7 +169,7 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
                                                                  : environment_.memory);
   if (carry != nullptr) keys_.BeginCarry(*carry);
   command.handler(call);
-  nested.reply.EndReply(IsScript(command));
+  nested.reply.EndReply();
   nested.reply.BeginReply(base::kUnlimitedMemory);
   if (!command.Has(kNeedsNoValue)) {
     for (const KeyName& name : changed_) keys_.OnOverwritten(name);
@@ -218,7 +218,7 @@ void Workspace::Guess(const Nested& nested, const KeyName& name) {
   if (const std::string* similar = operations_.FindSimilarReply(name)) {
     nested.reply.BeginReply(environment_.memory);
     nested.reply.Raw(*similar);
-    nested.reply.EndReply(/*has_effects=*/true);
+    nested.reply.EndReply();
     nested.reply.BeginReply(base::kUnlimitedMemory);
     return;
   }

@@ -202,6 +202,10 @@ void NodeMachine::Adjust(server::ReplicaUse& use) {
   if (stage_.plan.limits.proves_small_reads) use = server::ReplicaUse::kAlways;
 }
 
+void NodeMachine::Adjust(server::ReplyRoom& room) {
+  if (stage_.plan.limits.asks_for_small_replies && ++reply_rooms_ % 3 == 0) room.bytes = 1;
+}
+
 void NodeMachine::OnRegistry(const server::Registry& registry) {
   const Uncounted uncounted;
   registry_ = registry;

@@ -90,6 +90,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   void Adjust(server::HostLiveOptions& options) override;
   void Adjust(server::WorkspaceOptions& options) override;
   void Adjust(server::ReplicaUse& use) override;
+  void Adjust(server::ReplyRoom& room) override;
   void OnRegistry(const server::Registry& registry) override;
   void OnStarted(server::Shard& shard) override;
   void OnStopped(server::Shard& shard) override;
@@ -108,6 +109,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   std::map<std::pair<uint32_t, raft::NodeId>, uint64_t> foundings_;  // By replica: see GroupId.
   bool has_joined_ = false;
   std::optional<server::Registry> registry_;
+  uint64_t reply_rooms_ = 0;
   std::map<uint32_t, WatchedReplica> replicas_;
   std::vector<server::Shard*> shards_;
   uint64_t errors_at_start_ = 0;  // Of the disk.

@@ -76,8 +76,10 @@ class FullNodeClient {
                          : kFullContainerBytes * (compresses_ ? 2 : 1));
     stage_.Sleep(2 * kSecond);
     for (int round = 0; round < 4; ++round) {
-      const uint64_t kind = random_.Below(10);
-      if (kind < 3) {
+      const uint64_t kind = random_.Below(12);
+      if (kind >= 10) {
+        PopJobs("{full}jobs:" + std::to_string(round));
+      } else if (kind < 3) {
         MarkPages(/*offset=*/std::to_string(round));
       } else if (kind < 6) {
         ReadPages();
@@ -242,6 +244,35 @@ class FullNodeClient {
         OutcomeOf(reply) != linearizability::Outcome::kUnknown)
       Complain("returns " + std::to_string(taken) + " elements and leaves " + left + ": " + error);
     Succeeded(reply);
+  }
+
+  // Large jobs follow a small one. Each reaches the client or stays, whatever the memory.
+  void PopJobs(const std::string& key) {
+    const uint64_t count = std::max<uint64_t>(DrawBytes() / page_bytes_, 2);
+    Begin("RPUSH", page_bytes_);
+    uint64_t pushed = 0;
+    while (pushed < count &&
+           Succeeded(client_.Call({"RPUSH", key, std::string(pushed == 0 ? 1 : page_bytes_, 'j')})))
+      ++pushed;
+    if (pushed == count) {
+      Begin("a pipeline of pops", count * page_bytes_);
+      const Words script = {"EVAL", "return redis.call('LPOP', KEYS[1])", "1", key};
+      const Words pops[] = {{"LPOP", key}, {"BLPOP", key, "1"}, script};
+      CheckPopped(key, Pipeline(std::vector(count, pops[random_.Below(3)])));
+    }
+    client_.Insist({"DEL", key});
+  }
+
+  void CheckPopped(const std::string& key, const Reply& replies) {
+    const auto is_unknown = [](const Reply& reply) {
+      return OutcomeOf(reply) == linearizability::Outcome::kUnknown;
+    };
+    const std::string refused = std::to_string(std::ranges::count_if(replies.elements, IsError));
+    const std::string left = client_.Insist({"LLEN", key}).text;
+    if (left != refused && !stage_.evictions.MayInclude(key) &&
+        std::ranges::none_of(replies.elements, is_unknown))
+      Complain("leaves " + left + " jobs after " + refused + " errors: " + ErrorWithin(replies));
+    Succeeded(replies);
   }
 
   // Forwarding a small command takes many times its size.

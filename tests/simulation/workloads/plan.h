@@ -29,8 +29,9 @@ struct Limits {
   uint64_t catch_up_bytes = kNone;
   uint64_t append_bytes = kNone;  // The entries in one message, and the commands in one entry.
   uint64_t slot_slice_bytes = kNone;
-  uint64_t small_value_bytes = kNone;  // A transaction fetches larger values in pieces.
-  bool proves_small_reads = false;     // Followers repeat reads of any size.
+  uint64_t small_value_bytes = kNone;   // A transaction fetches larger values in pieces.
+  bool proves_small_reads = false;      // Followers repeat reads of any size.
+  bool asks_for_small_replies = false;  // Every third ReplyRoom is too small.
 };
 
 struct Plan {

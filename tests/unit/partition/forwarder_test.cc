@@ -6,10 +6,12 @@
 #include <map>
 #include <optional>
 
+#include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/partition/execution/partition_call.h"
 #include "tests/simulation/random.h"
+#include "tests/unit/fixed_budget.h"
 
 namespace server {
 namespace {
@@ -33,7 +35,7 @@ struct Stage {
       /*shard=*/3,
       {.send =
            [this](raft::NodeId to, uint32_t partition, const CallHeader& header,
-                  const PartitionCall& call, raft::Term) {
+                  const PartitionCall& call, const Forwarder::Terms&) {
              CHECK(partition == kPartition);
              if (!linked) return false;
              (call == BarrierCall() ? barriers : sent)
@@ -500,6 +502,90 @@ TEST_CASE("partition call: what is malformed is refused") {
   CHECK_FALSE(DecodePartitionCall(encoded({}, 0)).has_value());
   CHECK_FALSE(DecodePartitionCall(encoded({"get", "a"}, storage::kDatabases)).has_value());
   CHECK_FALSE(DecodePartitionCall(encoded({"nonsense", "a"}, 0)).has_value());
+}
+
+namespace {
+
+// The client of a Stage pops in calls that have no room for a job.
+struct RoomStage {
+  void Pop(const std::string& key, ReplyRoom room) {
+    PartitionCall call = CallFor({"lpop", key});
+    call.caller.client = 1;
+    Deferred command = DeferredOf(std::move(call), 0);
+    command.room = std::move(room);
+    command.answer = [this](const Outcome& outcome) { told.push_back(outcome.reply); };
+    forwarder.Forward(kPartition, /*leader=*/2, std::move(command), /*now_ms=*/0, kPatienceMs);
+  }
+  void Reply(size_t at, Outcome outcome) {
+    forwarder.OnReply(kPartition, sent[at], DecodeOutcome(EncodeOutcome(std::move(outcome))));
+  }
+
+  FixedBudget budget{1 << 20};
+  std::vector<CallHeader> sent;
+  std::vector<RoomAnswer> answers;
+  Told told;
+  Forwarder forwarder{
+      /*sender=*/11,
+      /*shard=*/3,
+      {.send = [this](raft::NodeId, uint32_t, const CallHeader& header, const PartitionCall&,
+                      const Forwarder::Terms&) { return sent.emplace_back(header).id != 0; },
+       .again = [](uint32_t, const Deferred&) { FAIL("a returned call runs again"); },
+       .room = [this](raft::NodeId, uint32_t, const CallHeader&,
+                      const RoomAnswer& answer) { answers.push_back(answer); }},
+      budget};
+};
+
+}  // namespace
+
+TEST_CASE("forwarder: room is reserved from the leader's question until the reply") {
+  RoomStage stage;
+  stage.Pop("a", {.bytes = 100});
+  stage.budget.held_bytes = stage.budget.bytes_max;
+  stage.Reply(0, Outcome::NeedsRoom(300'000));
+  stage.forwarder.Tick(1);
+  CHECK(stage.answers.empty());
+  stage.budget.held_bytes = 0;
+  SUBCASE("the memory comes in time") {
+    stage.forwarder.Tick(2);
+    const size_t held_bytes = stage.budget.held_bytes;
+    CHECK(held_bytes >= 300'000);
+    stage.Reply(0, Outcome::NeedsRoom(300'000));  // The answer was lost.
+    CHECK(stage.answers.at(1).granted_bytes == 300'000);
+    CHECK(stage.budget.held_bytes == held_bytes);
+    stage.Reply(0, Outcome::Replied("+job\r\n"));
+    CHECK(stage.budget.held_bytes == 0);
+  }
+  SUBCASE("it does not") {
+    stage.budget.bytes_max = 0;
+    stage.forwarder.Tick(Forwarder::kRoomWaitMs);
+    CHECK(stage.answers.at(0).granted_bytes == 0);
+  }
+}
+
+TEST_CASE("forwarder: a client that does not read leaves memory to the others") {
+  RoomStage stage;
+  const auto unsent = std::make_shared<std::atomic<size_t>>(2 << 20);
+  stage.Pop("a", {.bytes = 100, .unsent_bytes = unsent});
+  stage.Pop("b", {.bytes = 100});
+  stage.Reply(0, Outcome::NeedsRoom(100'000));
+  stage.Reply(1, Outcome::NeedsRoom(200'000));
+  REQUIRE(stage.answers.size() == 1);
+  CHECK(stage.answers[0].granted_bytes == 200'000);
+  *unsent = 0;
+  stage.forwarder.Tick(1);
+  CHECK(stage.answers.at(1).granted_bytes == 100'000);
+}
+
+TEST_CASE("forwarder: a call behind a returned one is returned too, even if it was throttled") {
+  RoomStage stage;
+  for (const char* key : {"a", "b"})
+    stage.Pop(key, {.bytes = 100, .policy = ReplyRoom::Policy::kLaterInRound});
+  stage.Reply(1, Outcome::Of(Outcome::Status::kThrottled));
+  stage.Reply(0, Outcome::NeedsRoom(300'000));
+  CHECK(stage.answers.at(0).returns_later);
+  stage.Reply(0, Outcome::Refused(resp::LackError(300'000)));
+  stage.forwarder.Tick(1);
+  CHECK(stage.told == Told(2, resp::PostponedReply(300'000)));
 }
 
 }  // namespace server

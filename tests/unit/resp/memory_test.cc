@@ -10,26 +10,43 @@
 #include "tests/unit/fixed_budget.h"
 
 TEST_CASE("writer: an endless reply becomes an error, and its neighbours stay") {
-  for (const bool has_effects : {false, true}) {
-    FixedBudget budget(1 << 20);
-    std::string out = "+before\r\n";
-    resp::Writer writer(out, 3);
-    writer.BeginReply(budget);
-    while (!writer.overflowed()) {
-      writer.Bulk(std::string(200, 'x'));
-      writer.Double(1.5);
-    }
-    CHECK(out.capacity() <= budget.bytes_max);
-    writer.EndReply(has_effects);
-    const std::string error(has_effects ? resp::kLostReply : resp::kRefusedReply);
-    CHECK(writer.failure() == error);
+  FixedBudget budget(1 << 20);
+  std::string out = "+before\r\n";
+  resp::Writer writer(out, 3);
+  writer.BeginReply(budget);
+  while (!writer.overflowed()) {
+    writer.Bulk(std::string(200, 'x'));
+    writer.Double(1.5);
+  }
+  CHECK(out.capacity() <= budget.bytes_max);
+  writer.EndReply();
+  const std::string error(resp::kRefusedReply);
+  CHECK(writer.failure() == error);
 
-    budget.bytes_max = 0;
-    writer.BeginReply(budget);
-    writer.Ok();
-    writer.EndReply(/*has_effects=*/true);
-    CHECK(out == "+before\r\n" + error + "+OK\r\n");
-    CHECK(budget.held_bytes == 0);
+  budget.bytes_max = 0;
+  writer.BeginReply(budget);
+  writer.Ok();
+  writer.EndReply();
+  CHECK(out == "+before\r\n" + error + "+OK\r\n");
+  CHECK(budget.held_bytes == 0);
+}
+
+TEST_CASE("writer: only Expect can refuse the reply of a write that cannot be undone") {
+  const std::string value(100'000, 'x');
+  FixedBudget budget(0);
+  std::string out;
+  resp::Writer writer(out, 2);
+  writer.BeginReply(budget, /*is_final=*/true);
+  SUBCASE("unannounced") {
+    writer.Bulk(value);
+    writer.EndReply();
+    CHECK(out == "$100000\r\n" + value + "\r\n");
+  }
+  SUBCASE("expected") { CHECK_FALSE(writer.Expect(value.size())); }
+  SUBCASE("it only reads") {
+    writer.AllowOverflow();
+    writer.Bulk(value);
+    CHECK(writer.overflowed());
   }
 }
 
@@ -60,7 +77,7 @@ TEST_CASE("writer: a postponed reply names enough memory, and an expected one ca
   resp::Writer writer(out, 2);
   writer.BeginReply(budget);
   CHECK_FALSE(writer.Expect(value.size() + 11));
-  writer.EndReply(/*has_effects=*/false);
+  writer.EndReply();
 
   FixedBudget enough(resp::WantedMemoryOf(out));
   out.clear();
@@ -79,7 +96,7 @@ TEST_CASE("writer: a reply whose rest can never fit is not postponed") {
   writer.BeginReply(budget);
   while (!writer.overflowed()) writer.Bulk("member");
   CHECK_FALSE(writer.Expect(budget.bytes_max));
-  writer.EndReply(/*has_effects=*/false);
+  writer.EndReply();
   CHECK(out == std::string(resp::kRefusedReply));
 }
 

@@ -242,14 +242,6 @@ TEST_CASE("one round: recovery commits only if all have prepared, and waits whil
   CHECK(run.steps.empty());
 }
 
-TEST_CASE("coordinator: an abort for a step's large reply does not say that the command ran") {
-  Coordinated run("lmove a b left right");
-  run.Grant(Sent::kLock);
-  run.Reply(Sent::kLock, commands::ErrorReply(kReplyTooLargeError));
-  run.AcceptAborts();
-  CHECK(run.answers == std::vector{commands::ErrorReply(kNoMemoryToReadError)});
-}
-
 TEST_CASE("coordinator: a commit without an answer is repeated and never aborted") {
   Coordinated run("mset a 1 b 2");
   run.ReachCommit();
