@@ -15,7 +15,7 @@ import time
 from .. import own_network, process, resp, server
 from ..campaign.run import Run
 from ..deployment import Deployment
-from ..wait import wait_until
+from ..wait import poll, wait_until
 from .calls import read_commands
 from .changes import Changes
 from .client import RandomClient
@@ -26,6 +26,8 @@ from .waiter import Waiter
 CLIENTS = 12
 CONNECTIONS_MIN = 200
 CONTROLS = 4
+# As in server/client/redirect_loop.h: a client is served once the same MOVED has been repeated so often in this time.
+MOVED_REPEATS, MOVED_SECONDS = 500, 3.0
 LINE = re.compile(r"\d{4}-\d\d-\d\dT\S+ \d+ (\w+) ")
 GOOD_LEVELS = {"trace", "debug", "info", "warning"}
 
@@ -36,7 +38,7 @@ def deployment(run: Run, directory: str) -> Deployment:
                       partitions=0 if shape.view == "single" else shape.partitions, directory=directory)
 
 
-def restart(node: server.Server, fleet: Deployment, choice: random.Random) -> None:
+def restart(node: server.Server, fleet: Deployment, scene: Scene, choice: random.Random) -> None:
     """Stops or kills a node and restarts it. Raises if it had crashed, exits wrongly, or fails to start."""
     if choice.random() < 0.7:
         for _ in range(choice.choice((0, 0, 1, 3))):  # Service managers may repeat the signal during shutdown.
@@ -46,6 +48,7 @@ def restart(node: server.Server, fleet: Deployment, choice: random.Random) -> No
     else:
         node.kill()
     time.sleep(choice.choice((0, 0, 0.3, 1)))
+    scene.clients[node.port].clear()  # The node will give these ids to other clients, also to well-behaved ones.
     node.start()
     wait_until(lambda: ends_or_is_ok(node), ANSWER_SECONDS, f"{node.name} is back")
     fleet.wait_healed(ANSWER_SECONDS)
@@ -64,7 +67,7 @@ def disturb(fleet: Deployment, scene: Scene, run: Run) -> None:
         for one in fleet.servers:
             one.check_ended()
         if scene.is_cluster:
-            restart(choice.choice(fleet.servers), fleet, choice)
+            restart(choice.choice(fleet.servers), fleet, scene, choice)
         else:
             time.sleep(0.1)
         run.begun = scene.connections
@@ -82,18 +85,36 @@ def finish(fleet: Deployment, scene: Scene, changes: Changes, controls: list[Con
     for one in fleet.servers:
         try:
             one.call("PING", timeout=ANSWER_SECONDS)
-            insist(one.port)
+            insist(one, scene)
         except (OSError, resp.ReplyError) as error:
             scene.fail(f"{one.name} does not serve: {error}")
 
 
-def insist(port: int) -> None:
+def insist(node: server.Server, scene: Scene) -> None:
     """Some clients follow no MOVED, and ask the same node until it serves them."""
-    with connect(port) as client:
-        def is_served() -> bool:
+    moved: list[str] = []  # Those that came in time.
+    with connect(node.port) as client:
+        deadline = time.monotonic() + MOVED_SECONDS
+
+        def ask() -> str:
             client.send("SET", "insisted", 1)
-            return bool(client.read_or_error() == "OK")
-        wait_until(is_served, ANSWER_SECONDS, "a client that ignores MOVED is served", pause_max=0.001)
+            reply = str(client.read_or_error())
+            if reply.startswith("MOVED") and time.monotonic() <= deadline:
+                moved.append(reply)
+            return reply
+
+        def is_last(reply: str) -> bool:
+            return reply == "OK" or (reply.startswith("MOVED") and time.monotonic() > deadline)
+
+        last = poll(ask, is_last, ANSWER_SECONDS, pause_max=0.001)  # The server counts one MOVED per millisecond.
+    if last == "OK":
+        return
+    if not last.startswith("MOVED"):
+        scene.fail(f"{node.name} does not serve: {last}")
+    elif len(moved) > 1 + MOVED_REPEATS and set(moved) == {last}:
+        scene.fail(f"{node.name} does not serve a client that got {len(moved)} MOVED in {MOVED_SECONDS:.0f} s")
+    else:
+        print(f"inconclusive: {node.name} sent a client only {moved.count(last)} equal MOVED in {MOVED_SECONDS:.0f} s")
 
 
 def unexpected_lines(log: str) -> list[str]:

@@ -28,18 +28,26 @@ class Wipes:
     def __init__(self) -> None:
         self._running = 0
         self._last_end = 0.0
+        self._gate = threading.Lock()
 
     @contextlib.contextmanager
     def one(self, settling_seconds: float = 0.0) -> Iterator[None]:
-        self._running += 1
+        with self._gate:
+            self._running += 1
         try:
             yield
         except OSError:  # The command may still take effect.
             self._last_end = time.monotonic() + UNCERTAIN_SECONDS
             raise
         finally:
-            self._running -= 1
             self._last_end = max(self._last_end, time.monotonic() + settling_seconds)
+            self._running -= 1
+
+    @contextlib.contextmanager
+    def held_off(self) -> Iterator[bool]:
+        """No wipe begins meanwhile. Yields whether the earlier ones are over."""
+        with self._gate:
+            yield not self.since(time.monotonic())
 
     def since(self, moment: float) -> bool:
         return self._running > 0 or self._last_end >= moment
