@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from loomtools.deployment import Deployment
 from loomtools.wait import wait_until
-from wire import Connection
+from wire import PATIENT_S, Connection
 
 NODES = 3
 PARTITIONS = 4
@@ -25,7 +25,7 @@ class Cluster(Deployment):
             node.command += encodings
 
     def client(self, number: int) -> Connection:
-        return Connection(self.ports[number])
+        return Connection(self.ports[number], timeout=PATIENT_S)
 
     def wait_ready(self) -> None:
         self.wait_for("answering")

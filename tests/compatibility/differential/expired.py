@@ -1,12 +1,15 @@
 """Keys and fields whose deadline has passed, but which nobody has deleted yet. No command may see them."""
 
+import contextlib
 import time
+from collections.abc import Callable, Iterator
 
 from calls import BUILDERS, PAUSE, Calls, Step
 from data import BATCH, Data
+from loomtools import resp
 from loomtools.wait import wait_until
 from replies import is_error, name_of, same, show
-from wire import Connection, parse_all
+from wire import PATIENT_S, Connection, parse_all
 from words import ANY_KEY, POOLS, Key
 
 PLAYS = 4
@@ -62,7 +65,7 @@ def replicate(master: Connection, replica: Connection, calls: list[list[str]]) -
     replies = parse_all(master.exchange([*tagged(calls), ["SET", TAG + "mark", mark]]))
     if replies[-1] != (b"+", b"OK") or any(map(is_refusal, replies)):
         return False
-    wait_until(lambda: replica.ask("GET", TAG + "mark")[1] == mark.encode(), 60, "the replica catches up")
+    wait_until(lambda: replica.ask("GET", TAG + "mark")[1] == mark.encode(), PATIENT_S, "the replica catches up")
     return True
 
 
@@ -70,19 +73,49 @@ def is_refusal(reply: tuple) -> bool:
     return bool(is_error(reply) and reply[1].startswith(REFUSALS))
 
 
-def seen_by_replica(calls: Calls, master: Connection, replica: Connection) -> str | None:
-    """Describes a read to which the replica gives another reply before its master has deleted the expired data."""
-    # The idle time of a pending entry grows between the two replies.
-    asked = tagged([words for words in reads(calls)
-                    if any(isinstance(word, Key) for word in words) and name_of(words) != "xpending"])
-    master.ask("DEBUG", "SET-ACTIVE-EXPIRE", "0")
-    is_ready = replicate(master, replica, [["DEL", *KEYS], *short_lived(calls, "hpexpire" in calls.commands)])
-    time.sleep(0.05)  # The deadlines pass.
-    before = parse_all(replica.exchange(asked))
-    master.ask("DEBUG", "SET-ACTIVE-EXPIRE", "1")
-    if not is_ready or not replicate(master, replica, [["HLEN", key] for key in KEYS]):
+@contextlib.contextmanager
+def without_active_expiry(port: int) -> Iterator[None]:
+    """It has connections of its own, because a leader that steps down may close those that write."""
+    resp.call_once(port, "DEBUG", "SET-ACTIVE-EXPIRE", 0, timeout=PATIENT_S)
+    try:
+        yield
+    finally:
+        resp.call_once(port, "DEBUG", "SET-ACTIVE-EXPIRE", 1, timeout=PATIENT_S)
+
+
+class ReplicaReads:
+    """Compares a replica's replies before and after its master has deleted the expired data."""
+
+    def __init__(self, is_cluster: bool,
+                 while_reading: Callable[[], contextlib.AbstractContextManager] = contextlib.nullcontext) -> None:
+        self.is_cluster, self.while_reading = is_cluster, while_reading
+        self.compared = 0
+
+    def difference(self, calls: Calls, master_port: int, replica_port: int) -> str | None:
+        """Describes a read that gets two different replies."""
+        # The idle time of a pending entry grows between the two replies.
+        asked = tagged([words for words in reads(calls)
+                        if any(isinstance(word, Key) for word in words) and name_of(words) != "xpending"])
+        with (Connection(master_port, timeout=PATIENT_S) as master,
+              Connection(replica_port, timeout=PATIENT_S) as replica):
+            if self.is_cluster:
+                replica.ask("READONLY")
+            with without_active_expiry(master_port):
+                if not replicate(master, replica, [["DEL", *KEYS], *short_lived(calls, "hpexpire" in calls.commands)]):
+                    return None
+                time.sleep(0.05)  # The deadlines pass.
+                before = self.read(replica, asked)
+            if not replicate(master, replica, [["HLEN", key] for key in KEYS]):
+                return None
+            after = self.read(replica, asked)
+        for words, one, other in zip(asked, before, after):
+            if is_refusal(one) or is_refusal(other):
+                continue
+            self.compared += 1
+            if not same(words, one, other):
+                return f"{Step(words).text()} gets {show(one)}, but {show(other)} once the expired data is deleted"
         return None
-    for words, one, other in zip(asked, before, parse_all(replica.exchange(asked))):
-        if not is_refusal(one) and not is_refusal(other) and not same(words, one, other):
-            return f"{Step(words).text()} gets {show(one)}, but {show(other)} once the expired data is deleted"
-    return None
+
+    def read(self, replica: Connection, asked: list[list[str]]) -> list[tuple]:
+        with self.while_reading():
+            return parse_all(replica.exchange(asked))

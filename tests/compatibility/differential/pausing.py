@@ -1,18 +1,15 @@
 """Compares what becomes of the calls that CLIENT PAUSE holds, when their client stays and when it leaves."""
 
-import contextlib
-
 from calls import Calls, Step
 from contents import differing
 from findings import Difference, Findings
-from loomtools.wait import poll
+from loomtools.wait import wait_until
 from servers import Pair
-from wire import Connection
+from wire import PATIENT_S, Connection
 
 PLAYS = 6
 PREPARATION = 20
 HELD = 5
-WAIT_S = 20
 
 
 class Pausing:
@@ -35,20 +32,22 @@ class Pausing:
         self.pair.flush()
         self.pair.exchange([call for step in steps for call in step.wires()])
         self.compared += 1
-        for server in self.pair.servers:
-            self.play(server.next_port())
+        with self.pair.as_one_exchange():
+            for server in self.pair.servers:
+                self.play(server.next_port())
         found = differing(self.pair)
         return Difference("client|pause", "leaves other contents", *found[1:]) if found else None
 
     def play(self, port: int) -> None:
-        with contextlib.closing(Connection(port)) as operator, contextlib.closing(Connection(port)) as client:
+        with Connection(port, timeout=PATIENT_S) as operator, Connection(port, timeout=PATIENT_S) as client:
             number = client.ask("CLIENT", "ID")[1].decode()
             operator.ask("CLIENT", "PAUSE", "600000", "WRITE")
             client.send_all([["PING", "=before="], *(call for step in self.held for call in step.wires())])
             client.read_until("=before=")
             if self.leaves:
                 client.close()
-                poll(lambda: operator.ask("CLIENT", "LIST", "ID", number)[1], lambda listed: not listed, WAIT_S)
+                wait_until(lambda: not operator.ask("CLIENT", "LIST", "ID", number)[1], PATIENT_S,
+                           f"port {port} notices that a paused client has left")
             operator.ask("CLIENT", "UNPAUSE")
             if not self.leaves:
                 client.exchange([])

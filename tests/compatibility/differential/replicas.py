@@ -7,17 +7,16 @@ and a follower must hide the expired data that it still holds.
 """
 
 import collections
-import contextlib
 import time
 
 from calls import Calls
 from cluster import NODES, Cluster
 from contents import READ, canonical, reading
-from expired import TAG, seen_by_replica
+from expired import TAG, ReplicaReads
 from loomtools.campaign.run import Run
 from replies import is_error
 from syntax import read_commands
-from wire import Connection, Lost, parse_all
+from wire import Connection, Lost, Silent, parse_all
 from words import ANY_KEY, Key
 
 TAGS = 12
@@ -149,17 +148,25 @@ def disturb(cluster, sender, calls):
     return kind
 
 
-def seen_by_follower(cluster: Cluster, calls: Calls) -> str | None:
-    leader = cluster.leader_of(TAG).port
-    follower = calls.random.choice([port for port in cluster.ports if port != leader])
-    with contextlib.closing(Connection(leader)) as master, contextlib.closing(Connection(follower)) as replica:
-        replica.ask("READONLY")
-        return seen_by_replica(calls, master, replica)
+def seen_by_follower(cluster: Cluster, calls: Calls, reads: ReplicaReads) -> str | None:
+    try:
+        with cluster.client(0) as client:
+            reply = client.ask("EXISTS", TAG)
+        is_moved = is_error(reply) and reply[1].startswith(b"MOVED")
+        leader = int(reply[1].rsplit(b":", 1)[1]) if is_moved else cluster.ports[0]
+        return reads.difference(calls, leader, calls.random.choice([port for port in cluster.ports if port != leader]))
+    except (Silent, TimeoutError) as error:
+        return f"a wait has not ended: {error}"
+    except (Lost, OSError):  # A leader that steps down closes the connections whose writes are in doubt.
+        for node in cluster.servers:
+            node.check_ended()
+        return None
 
 
 def check(run: Run) -> int:
     run.force_features()
     sent = done = compared = 0
+    reads = ReplicaReads(is_cluster=True)
     kinds: collections.Counter[str] = collections.Counter()
     with Cluster(run.binary, run.settings) as cluster:
         cluster.wait_ready()
@@ -180,10 +187,10 @@ def check(run: Run) -> int:
                 print(f"after round {number} ({kind}):", *wrong, sep="\n")
                 show_differences(cluster)
                 return 1
-            if seen := seen_by_follower(cluster, Calls(f"{run.seed}/{number}", calls.calls.commands)):
+            if seen := seen_by_follower(cluster, Calls(f"{run.seed}/{number}", calls.calls.commands), reads):
                 print(f"after round {number}, on a follower: {seen}")
                 return 1
         snapshots = sum(node.log().count("receives a snapshot") for node in cluster.servers)
     print(f"rounds {dict(kinds)}, calls {sent}, done {done}, snapshots {snapshots},"
-          f" partitions compared {compared}, differing 0")
+          f" partitions compared {compared}, reads of expired data compared {reads.compared}, differing 0")
     return 0

@@ -15,10 +15,10 @@ import re
 import shutil
 import signal
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
-from expired import seen_by_replica
+from expired import ReplicaReads
 from loomtools import dataset, resp, server
 from loomtools.campaign.run import SKIPPED, Run
 from loomtools.campaign.shapes import Shape
@@ -54,6 +54,7 @@ class Checker:
         self.master, self.replica, self.traffic, self.deliveries = master, replica, traffic, deliveries
         self.comparisons = self.markers = self.signed_zeros = 0
         self.synchronisations = collections.Counter()
+        self.expired_reads = ReplicaReads(is_cluster=False, while_reading=self.ignoring_errors)
 
     def compare(self, allows_full: bool = False) -> None:
         self.catch_up()
@@ -86,6 +87,13 @@ class Checker:
             errors += APPLY_ERROR.findall(node.log())
         if errors:
             raise Failure("\n".join(["replicated commands failed:", *errors]))
+
+    @contextlib.contextmanager
+    def ignoring_errors(self) -> Iterator[None]:
+        """For our own calls to the replica, which counts their errors together with those of replicated commands."""
+        self.check_errors()
+        yield
+        self.replica.call("CONFIG", "RESETSTAT")
 
     def read(self, node: server.Server) -> dataset.Dataset:
         with resp.Connection(node.port) as client:
@@ -133,8 +141,9 @@ class Faults:
     """Each fault returns whether it may cause a full synchronisation."""
 
     def __init__(self, master: server.Server, replica: server.Server, link: Link, traffic: Traffic,
-                 shape: Shape) -> None:
+                 shape: Shape, expired_reads: ReplicaReads) -> None:
         self.master, self.replica, self.link, self.traffic = master, replica, link, traffic
+        self.expired_reads = expired_reads
         self.shape, self.replica_has_log = shape, shape.role == "replica"
 
     def all(self) -> list[Callable[[], bool]]:
@@ -240,12 +249,9 @@ class Faults:
         return True
 
     def hold_back_expiry(self) -> bool:
-        with (contextlib.closing(Connection(self.master.port)) as master,
-              contextlib.closing(Connection(self.replica.port)) as replica):
-            for _ in range(EXPIRY_PLAYS):
-                if seen := seen_by_replica(self.traffic.calls, master, replica):
-                    raise Failure(f"on the replica, {seen}")
-        self.replica.call("CONFIG", "RESETSTAT")  # Some of the reads have failed.
+        for _ in range(EXPIRY_PLAYS):
+            if seen := self.expired_reads.difference(self.traffic.calls, self.master.port, self.replica.port):
+                raise Failure(f"on the replica, {seen}")
         return False
 
 
@@ -257,7 +263,7 @@ class Campaign:
         with contextlib.closing(Connection(reference.port, 3)) as client:
             self.traffic = Traffic(master.port, read_commands(client), run.options.commands, master_is_ours)
         self.checker = Checker(master, replica, self.traffic, deliveries=master_is_ours)
-        self.faults = Faults(master, replica, link, self.traffic, run.shape)
+        self.faults = Faults(master, replica, link, self.traffic, run.shape, self.checker.expired_reads)
         self.injected = collections.Counter()
         self.stage = "the first synchronisation"
 
@@ -287,6 +293,7 @@ class Campaign:
         faults = ", ".join(f"{name} {count}" for name, count in sorted(self.injected.items()))
         counts = self.checker.synchronisations
         return (f"seed {self.seed}, commands {self.traffic.sent}, comparisons {self.checker.comparisons},"
+                f" reads of expired data compared {self.checker.expired_reads.compared},"
                 f" full synchronisations {counts['full']}, partial {counts['partial']},"
                 f" keys dropped for -0 {self.checker.signed_zeros}, faults {self.injected.total()} ({faults})")
 

@@ -110,19 +110,25 @@ class Pair:
         return data
 
     def exchange_at_once(self, calls_of_each, protocol):
-        connections, began = self.both(protocol), time.monotonic()
-        # Ours comes first, because its values may have to go to disk before it gets the calls.
-        for connection, calls in reversed(list(zip(connections, calls_of_each))):
-            connection.send_all([*calls, ["PING", "=end="]])
-        data = []
-        for server, connection in zip(self.servers, connections):
-            try:
-                data.append(connection.read_until("=end="))
-            except Lost as lost:
-                lost.port = server.port
-                raise
-        self.slowest_ms = max(self.slowest_ms, (time.monotonic() - began) * 1000)
+        connections, data = self.both(protocol), []
+        with self.as_one_exchange():
+            # Ours comes first, because its values may have to go to disk before it gets the calls.
+            for connection, calls in reversed(list(zip(connections, calls_of_each))):
+                connection.send_all([*calls, ["PING", "=end="]])
+            for server, connection in zip(self.servers, connections):
+                try:
+                    data.append(connection.read_until("=end="))
+                except Lost as lost:
+                    lost.port = server.port
+                    raise
         return data
+
+    @contextlib.contextmanager
+    def as_one_exchange(self) -> Iterator[None]:
+        """Both servers run the same calls meanwhile, so the deadlines that they set may differ by this time."""
+        began = time.monotonic()
+        yield
+        self.slowest_ms = max(self.slowest_ms, (time.monotonic() - began) * 1000)
 
     def on_all_nodes(self, calls: list[list[str]]) -> list[bytes]:
         """Like exchange, for calls that concern only the node that gets them. Joins a server's replies."""

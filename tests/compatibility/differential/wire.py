@@ -15,6 +15,7 @@ from loomtools import resp
 FLUSHERS: dict[int, Callable[[], None]] = {}
 # Commands that all servers get under another name, by their name in lower case.
 RENAMED: dict[str, str] = {}
+PATIENT_S = 60  # For a reply that may wait for a restart, an election or a pause.
 
 
 def parse_all(data: bytes) -> list[Any]:
@@ -33,6 +34,10 @@ class Lost(Exception):
         super().__init__(why)
         self.data = data
         self.port = 0  # The server's port, if known.
+
+
+class Silent(Lost):
+    """The connection is open, but no answer has come in time."""
 
 
 class Connection(resp.Connection):
@@ -64,7 +69,7 @@ class Connection(resp.Connection):
             try:
                 more = self.socket.recv(1 << 16)  # malloc would map and unmap a much larger buffer for each call.
             except TimeoutError:
-                raise Lost("does not answer", data) from None
+                raise Silent("does not answer", data) from None
             except OSError as error:
                 raise Lost(f"connection lost: {error}", data) from error
             if not more:
