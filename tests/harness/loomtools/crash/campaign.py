@@ -36,6 +36,9 @@ class Campaign:
         self.rows = {}
         self.by_ordinary_clients = 0  # Their share of the acknowledged operations in the rows.
         self.wrong = False
+        # A listing may miss the keys of a slot that moves between two of its calls.
+        self.has_idle_client = run.shape.view == "redis-cluster" and not run.shape.moves
+        self.listings = 0  # Those of the idle client that were checked.
 
     def round(self, number, fault, beside=None):
         """Runs one round. Returns False if the cluster did not heal, which ends the campaign."""
@@ -44,8 +47,7 @@ class Campaign:
         for program in self.ordinary_clients:
             program.call("start")
         time.sleep(self.choice.uniform(0.3, 1.2))
-        # A listing may miss the keys of a slot that moves between two of its calls.
-        idle = IdleClient(self.fleet) if self.shape.view == "redis-cluster" and not self.shape.moves else None
+        idle = IdleClient(self.fleet) if self.has_idle_client else None
         what = self._play(fault, beside)
         self.fleet.mend()
         mended = time.monotonic()
@@ -73,7 +75,10 @@ class Campaign:
         if load["refusal"]:
             self.wrong = True
             print(f"  WRONG: an unexpected refusal: {load['refusal']}")
-        if idle and (missed := idle.missed_keys()):
+        missed = idle.missed_keys() if idle else None
+        if missed is not None:
+            self.listings += 1
+        if missed:
             self.wrong = True
             print(f"  WRONG: by the slot map from before the fault, KEYS misses {len(missed)} keys")
         if fault.service == faults.SERVES and beside is None and row.longest_gap > GAP_SECONDS_MAX:
@@ -244,6 +249,8 @@ def play(run: Run, chosen: list[faults.Fault], failpoints: list[str], directory:
             count = reshaper.count_moves()
             print(f"moves of slots: {count}" if count else "WRONG: no slot has moved")
             campaign.wrong = campaign.wrong or count == 0
+        if campaign.has_idle_client:
+            print(f"listings by an old slot map: {campaign.listings} checked in {run.begun} rounds")
         if options.libraries:
             print(f"of these, {campaign.by_ordinary_clients} acknowledged to {options.libraries}")
         print(f"seed {run.seed}: " + ("WRONG" if campaign.wrong else "nothing wrong"))

@@ -30,12 +30,14 @@ class IdleClient:
             written |= {key.encode() for key in KEYS if master.read_or_error() == "OK"}
         return written
 
-    def missed_keys(self) -> set[bytes]:
-        """Ends the client."""
+    def missed_keys(self) -> set[bytes] | None:
+        """Ends the client. Returns None if nothing could be checked."""
         try:
+            if not self._written:
+                return None
             return self._written.difference(*(master.call("KEYS", "listed:*") for master in self._masters))
         except (OSError, resp.ReplyError):
-            return set()
+            return None
         finally:
             for master in self._masters:
                 master.close()
