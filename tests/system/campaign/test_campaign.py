@@ -51,7 +51,7 @@ class Runs(unittest.TestCase):
     def play(self, *seeds: int, seconds_max: float = 600, stops: bool = False) -> tuple[int, str]:
         program = "import signal, sys; seed = int(sys.argv[2]); signal.pause() if seed == 9 else sys.exit(seed)"
         with tempfile.TemporaryDirectory() as logs, contextlib.redirect_stdout(io.StringIO()) as output:
-            pool = Pool([sys.executable, "-c", program], Path(logs), seconds_max, stops)
+            pool = Pool([sys.executable, "-c", program], Path(logs), lambda _: seconds_max, stops)
             return pool.run(dict.fromkeys(seeds, Shape("replies")), jobs=2), output.getvalue().splitlines()[-1]
 
     def test_a_failure_outweighs_a_skip_and_stops_no_other_run(self) -> None:

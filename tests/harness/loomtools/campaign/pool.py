@@ -7,7 +7,7 @@ import signal
 import subprocess
 import threading
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from .run import SKIPPED
@@ -18,7 +18,8 @@ SHOWN_LINES = 60
 
 
 class Pool:
-    def __init__(self, command: Sequence[str], logs: Path, seconds_max: float, stops_at_finding: bool) -> None:
+    def __init__(self, command: Sequence[str], logs: Path, seconds_max: Callable[[Shape], float],
+                 stops_at_finding: bool) -> None:
         self._command, self._logs, self._seconds_max = command, logs, seconds_max
         self._stops_at_finding = stops_at_finding
         self._stopping = threading.Event()
@@ -44,7 +45,7 @@ class Pool:
         with log.open("w") as output, subprocess.Popen(
                 [*self._command, "--seed", str(seed), "--runs", "1"], stdin=subprocess.DEVNULL, stdout=output,
                 stderr=subprocess.STDOUT, start_new_session=True) as process:
-            code = self._wait(process, began + self._seconds_max)
+            code = self._wait(process, began + self._seconds_max(shape))
         if code is None and self._stopping.is_set():
             return None
         verdict = {0: "passed", SKIPPED: "skipped", None: "FAILED, since it does not end"}.get(code, "FAILED")

@@ -12,12 +12,16 @@ SKIPPED = 77  # ctest's SKIP_RETURN_CODE.
 WORK_LENGTH = 5  # A run of `work` is so many times as long, because each of its rounds takes seconds.
 
 
+def planned_seconds(shape: Shape, options: argparse.Namespace) -> float:
+    return float(options.seconds * (WORK_LENGTH if shape.check == "work" else 1))
+
+
 class Run:
     def __init__(self, shape: Shape, options: argparse.Namespace) -> None:
         self.shape, self.options, self.seed = shape, options, options.seed
         self.binary = os.path.abspath(options.binary or server.loomcache_path(options.preset))
         self.settings = ["--threads", str(shape.threads), *options.settings.split()]  # For every node of ours.
-        self.seconds = options.seconds * (WORK_LENGTH if shape.check == "work" else 1)
+        self.seconds = planned_seconds(shape, options)
         self.begun = 0  # The rounds so far.
         self._deadline: float | None = None
 

@@ -23,7 +23,7 @@ from loomtools import server
 from loomtools.aged.servers import LIMIT_MB
 from loomtools.campaign import shapes
 from loomtools.campaign.pool import Pool
-from loomtools.campaign.run import WORK_LENGTH, Run
+from loomtools.campaign.run import WORK_LENGTH, Run, planned_seconds
 from loomtools.seeds import choose_seed
 
 # Each module has `check(run)`, which returns the exit code.
@@ -124,9 +124,11 @@ def main() -> int:
     if runs == 1:
         return play(parser, options, drawn[options.seed])
     print(f"seeds {options.seed} to {options.seed + runs - 1}", flush=True)
-    seconds_max = WORK_LENGTH * options.seconds + EXTRA_SECONDS_MAX + ROUND_SECONDS_MAX * (options.rounds or 0)
+    extra_seconds = EXTRA_SECONDS_MAX + ROUND_SECONDS_MAX * (options.rounds or 0)
     logs = Path(server.ROOT, "build", options.preset, "campaign")
-    return Pool([sys.executable, *sys.argv], logs, seconds_max, options.stop_at_finding).run(drawn, options.jobs)
+    pool = Pool([sys.executable, *sys.argv], logs, lambda shape: planned_seconds(shape, options) + extra_seconds,
+                options.stop_at_finding)
+    return pool.run(drawn, options.jobs)
 
 
 if __name__ == "__main__":
