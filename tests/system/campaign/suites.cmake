@@ -8,8 +8,8 @@ endfunction()
 
 loom_test(unit.campaign 300 tests/run tests/system/campaign/test_campaign.py)
 
-loom_campaign(replies 2 100 check=replies)
-loom_campaign(replies_one_leader 2 44 check=replies view=one-redis)
+loom_campaign(replies 2 127 check=replies)
+loom_campaign(replies_one_leader 2 57 check=replies view=one-redis)
 loom_campaign(replies_one_redis 2 19 check=replies view=one-redis partitions=16 threads=2)
 loom_campaign(replies_forwarding 2 19 check=replies view=forwarding partitions=16 threads=2)
 loom_campaign(replies_compression 3 22 check=replies compression=yes)
@@ -38,7 +38,7 @@ loom_campaign(clients_forwarding 1 200 check=clients view=forwarding partitions=
 if(LOOM_SANITIZE)  # A sanitizer's own memory would count in the containers of aged servers.
   return()
 endif()
-loom_campaign(replies_aged 2 15 check=replies aged=cache)
+loom_campaign(replies_aged 2 19 check=replies aged=cache)
 loom_campaign(work 1 9 check=work aged=cache)
 
 # Rounds that have found bugs.
