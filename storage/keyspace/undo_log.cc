@@ -32,6 +32,17 @@ UndoLog::~UndoLog() {
   disposals_.Undo(keyspace_);
 }
 
+bool UndoLog::Reserve(base::BudgetRef budget, size_t bytes) {
+  if (!budget.may_refuse()) return true;
+  const size_t missing = needed_bytes_ + bytes - reserved_.bytes();
+  if (missing > base::kUnreservedBytes) {
+    if (reserved_.bytes() == 0) reserved_ = base::Reservation(budget, base::MemoryUse::kReplica);
+    if (!reserved_.Grow(missing)) return false;
+  }
+  needed_bytes_ += bytes;
+  return true;
+}
+
 void UndoLog::Undo() {
   // The steps use the ordinary functions, which keep a capture and the accounts right.
   state_.undo = nullptr;
@@ -40,6 +51,8 @@ void UndoLog::Undo() {
   steps_.Undo(keyspace_);
   disposals_.Clear();
   arena_.release();
+  reserved_.ShrinkTo(0);
+  needed_bytes_ = 0;
   state_.changes = changes_;
   state_.observer = observer;
   state_.undo = this;

@@ -18,6 +18,7 @@
 #include <memory>
 #include <memory_resource>
 
+#include "base/memory_budget.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/types/journal.h"
 
@@ -29,6 +30,12 @@ class UndoLog {
   ~UndoLog();                            // Keeps the changes that were not undone.
   UndoLog(const UndoLog&) = delete;
   UndoLog& operator=(const UndoLog&) = delete;
+
+  static UndoLog* Of(const Keyspace& keyspace) { return keyspace.state_.undo; }  // May be null.
+
+  // Holds `bytes` more for what Undo will allocate, until the changes are undone or kept. The
+  // budget must last as long. A full store must be able to remove data, so this may pass the limit.
+  [[nodiscard]] bool Reserve(base::BudgetRef budget, size_t bytes);
 
   bool empty() const { return steps_.empty(); }  // True if there is nothing to undo.
   // Whether a step needs the very buffers or blocks of some value of this type. Those for hashes
@@ -75,6 +82,8 @@ class UndoLog {
   KeyspaceState& state_;
   const uint64_t changes_;
   unsigned referred_types_ = 0;
+  size_t needed_bytes_ = 0;  // By Undo.
+  base::Reservation reserved_;
   std::array<std::byte, 2048> buffer_;  // Enough for a few commands.
   std::pmr::monotonic_buffer_resource arena_{buffer_.data(), buffer_.size()};
   Journal<Keyspace> steps_{arena_};

@@ -181,8 +181,19 @@ void Hash::Release(char* node) {
         [shared](Hash& hash) { hash.SetInTable(FieldOf(shared.get()), ValueOf(shared.get())); });
   }
   if (full()->journal == nullptr) return std::free(node);
-  full()->journal->Add([old = OwnedNode(node)](Hash& hash) {
-    hash.SetInTable(FieldOf(old.get()), ValueOf(old.get()));
+  full()->journal->Add([old = OwnedNode(node)](Hash& hash) mutable {
+    Full& restored = *hash.full();
+    const std::string_view field = FieldOf(old.get());
+    const uint64_t field_hash = restored.table.Hash(field);
+    char* const kept = old.release();
+    restored.nodes.Add(AllocatedSize(PairNodeSize(kept)));
+    if (char* const replaced = restored.table.Find(field, field_hash)) {
+      restored.table.Replace(replaced, kept, field_hash);
+      hash.Release(replaced);
+    } else {
+      restored.table.Insert(kept, field_hash);
+    }
+    restored.views.Notify(&TableView::OnAdded, kept, field_hash);
   });
 }
 

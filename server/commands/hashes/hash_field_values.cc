@@ -8,6 +8,7 @@
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
+#include "server/commands/hashes/field_removal.h"
 #include "server/commands/hashes/hash_fields.h"
 
 namespace server::commands {
@@ -128,7 +129,9 @@ void HGetDel(Call& call) {
   const auto found = call.FindHash(key);
   if (!found.ok) return;
   const auto fields = ParseFields(call, call.args.subspan(2));
-  if (!fields || !MayReplyValues(call, found.value, *fields)) return;
+  if (!fields || !MayRemoveFields(call, found.item, *fields) ||
+      !MayReplyValues(call, found.value, *fields))
+    return;
   DeleteFields(call, found.item, key, ReplyValues(call, found.value, *fields, /*deletes=*/true));
 }
 

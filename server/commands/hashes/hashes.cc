@@ -10,6 +10,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
+#include "server/commands/hashes/field_removal.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/random_sample.h"
 #include "server/commands/scan_options.h"
@@ -24,7 +25,8 @@ void SetFields(Call& call, std::string_view command) {
   }
   const storage::HashedKey key = call.Hash(call.args[1]);
   Call::Found<storage::Hash> found = call.FindHash(key);
-  if (!found.ok) return;
+  if (!found.ok || !MayRemoveFields(call, found.item, call.args.subspan(2), /*words_per_field=*/2))
+    return;
   storage::Item* item =
       found.item != nullptr ? found.item : call.db().Create(key, storage::Type::kHash);
 
@@ -195,7 +197,9 @@ void HDel(Call& call) {
     return hash.Contains(field);
   };
   const auto remove = [](storage::Hash& hash, std::string_view field) { hash.Delete(field); };
-  RemoveMembers(call, key, call.FindHash(key), KeyEvent::kHash, "hdel", contains, remove);
+  const auto found = call.FindHash(key);
+  if (!found.ok || !MayRemoveFields(call, found.item, call.args.subspan(2))) return;
+  RemoveMembers(call, key, found, KeyEvent::kHash, "hdel", contains, remove);
 }
 
 void HExists(Call& call) {

@@ -10,6 +10,8 @@
 #include "server/commands/count_as.h"
 #include "server/commands/lists/list_ends.h"
 #include "server/commands/lists/lists.h"
+#include "server/commands/undo_memory.h"
+#include "storage/types/packed.h"
 
 namespace server::commands {
 namespace {
@@ -161,6 +163,8 @@ void LRem(Call& call) {
   });
   if (removed > 0) {
     if (call.keyspace().has_undo_log() && !call.MayUse(rest.element.size())) return;
+    // The elements share their blocks with others, so they are freed at once.
+    if (!ReserveForUndo(call, removed * storage::PackedElement(rest.element).stored_size())) return;
     const bool emptied = removed == found.value->size();
     {
       const Change change(call, found.item, key);
@@ -187,6 +191,9 @@ void LTrim(Call& call) {
   const std::optional<IndexRange> kept = ResolveRange(*first, *last, size);
   const bool changes = !kept || kept->first > 0 || kept->last + 1 < size;
   if (changes) {
+    if (!MayRemoveEnd(call, *found.item, End::kFront, kept ? kept->first : size) ||
+        !MayRemoveEnd(call, *found.item, End::kBack, kept ? size - kept->last - 1 : 0))
+      return;
     const Change change(call, found.item, key);
     if (!kept) {
       found.value->Erase(0, size);

@@ -9,6 +9,8 @@
 #include "server/call/call.h"
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
+#include "server/commands/undo_memory.h"
+#include "storage/types/packed.h"
 
 namespace server::commands {
 
@@ -41,6 +43,25 @@ inline size_t BytesToPop(const Call& call, const storage::List& list, End end, s
   ForEnd(list, end, std::min(count, list.size()),
          [&bytes](std::string_view element) { bytes += BulkBytesOf(element); });
   return bytes;
+}
+
+// What these elements, which may be none, take in the list's blocks.
+inline size_t StoredBytes(const storage::List& list, size_t first, size_t count) {
+  if (count == 0) return 0;
+  size_t bytes = 0;
+  list.ForRange(first, first + count - 1, [&bytes](std::string_view element) {
+    bytes += storage::PackedElement(element).stored_size();
+  });
+  return bytes;
+}
+
+// MayRemove for up to `count` elements.
+inline bool MayRemoveEnd(Call& call, const storage::Item& item, End end, size_t count) {
+  const storage::List& list = item.list();
+  count = std::min(count, list.size());
+  return MayRemove(call, item.value_address(), [&] {
+    return StoredBytes(list, end == End::kFront ? 0 : list.size() - count, count);
+  });
 }
 
 inline std::string PopOne(storage::List& list, End end) {

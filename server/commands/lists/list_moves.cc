@@ -39,6 +39,7 @@ bool MoveElement(Call& call, const Ends& ends) {
   // afterwards.
   if (from.key != to.key && !call.FindList(to).ok) return false;
   source.item = call.db().FindLoaded(from);
+  if (!MayRemoveEnd(call, *source.item, ends.from, 1)) return false;
   const size_t bytes = BytesToPop(call, source.item->list(), ends.from, 1);
   if (!MayReply(call, bytes) || !call.MayUse(bytes)) return false;
 

@@ -14,8 +14,9 @@ namespace server::commands {
 namespace {
 
 // Returns false after an error reply.
-bool MayPop(Call& call, const storage::List& list, End end, size_t count) {
-  return MayReply(call, BytesToPop(call, list, end, count));
+bool MayPop(Call& call, const storage::Item& item, End end, size_t count) {
+  return MayReply(call, BytesToPop(call, item.list(), end, count)) &&
+         MayRemoveEnd(call, item, end, count);
 }
 
 // Pops up to `count_max` elements and replies with them. `bare` omits the array for a single
@@ -53,7 +54,7 @@ void Pop(Call& call, End end) {
   if (!found.ok) return;
   if (found.item == nullptr) return has_count ? call.reply.NullArray() : call.reply.Null();
   if (wanted == 0) return call.reply.Array(0);
-  if (!MayPop(call, *found.value, end, wanted)) return;
+  if (!MayPop(call, *found.item, end, wanted)) return;
   TakeOff(call, found.item, key, end, wanted, /*bare=*/!has_count);
   call.LogAsIs();
 }
@@ -66,7 +67,7 @@ void PopOrWait(Call& call, End end) {
   const FirstKey first = FindFirst(call, keys, storage::Type::kList);
   if (!first.ok) return;
   if (first.item == nullptr) return WaitForKeys(call, keys, *timeout_ms);
-  if (!MayPop(call, first.item->list(), end, 1)) return;
+  if (!MayPop(call, *first.item, end, 1)) return;
   call.reply.Array(2);
   call.reply.Bulk(first.key.key);
   TakeOff(call, first.item, first.key, end, 1, /*bare=*/true);
@@ -75,7 +76,7 @@ void PopOrWait(Call& call, End end) {
 
 void TakeSome(Call& call, const FirstKey& first, const PopRequest& request) {
   const End end = request.from_back ? End::kBack : End::kFront;
-  if (!MayPop(call, first.item->list(), end, request.count)) return;
+  if (!MayPop(call, *first.item, end, request.count)) return;
   call.reply.Array(2);
   call.reply.Bulk(first.key.key);
   TakeOff(call, first.item, first.key, end, request.count, /*bare=*/false);

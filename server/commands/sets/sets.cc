@@ -13,6 +13,7 @@
 #include "server/commands/count_as.h"
 #include "server/commands/random_sample.h"
 #include "server/commands/scan_options.h"
+#include "server/commands/undo_memory.h"
 
 namespace server::commands {
 namespace {
@@ -40,6 +41,7 @@ void PopMany(Call& call, const storage::HashedKey& key, storage::Item* item, siz
       });
   bytes = std::min(bytes, bytes_max);
   const size_t preserved = BytesToPreserve(call.keyspace(), set.address(), members.size());
+  if (!MayRemove(call, set.address(), [&] { return bytes; })) return;
   if (!memory.Check({.used = 2 * bytes + preserved, .logged = bytes})) return;
   if (members.empty()) return call.reply.Error(kTooMuchAtOnce);
   if (!MayReply(call, bytes)) return;
@@ -106,7 +108,9 @@ void SRem(Call& call) {
     return set.Contains(member);
   };
   const auto remove = [](storage::Set& set, std::string_view member) { set.Remove(member); };
-  RemoveMembers(call, key, call.FindSet(key), KeyEvent::kSet, "srem", contains, remove);
+  const auto found = call.FindSet(key);
+  if (!found.ok || !MayRemoveMembers(call, found.item)) return;
+  RemoveMembers(call, key, found, KeyEvent::kSet, "srem", contains, remove);
 }
 
 void SIsMember(Call& call) {

@@ -8,6 +8,7 @@
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
 #include "server/commands/first_key.h"
+#include "server/commands/sorted_sets/rank_removal.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 
 namespace server::commands {
@@ -29,7 +30,7 @@ bool MayPopMembers(Call& call, const storage::SortedSet& set, Score which, size_
     return true;
   });
   return MayReply(call, bytes) &&
-         call.MayUse(BytesToPreserve(call.keyspace(), set.address(), count));
+         MayRemoveRanks(call, set, which == Score::kHighest ? set.size() - count : 0, count);
 }
 
 // Pops `count` members, which must exist, and replies with each and its score. `pairs` wraps each

@@ -9,6 +9,7 @@
 #include "server/commands/count_as.h"
 #include "server/commands/random_sample.h"
 #include "server/commands/scan_options.h"
+#include "server/commands/sorted_sets/rank_removal.h"
 #include "server/commands/sorted_sets/score_range.h"
 #include "server/commands/sorted_sets/sorted_sets.h"
 
@@ -43,8 +44,7 @@ void Remove(Call& call, std::string_view event, RanksIn ranks_in) {
   const RankRange ranks = ranks_in(*found.value);
   if (ranks.size() == 0) return call.reply.Integer(0);
 
-  const size_t preserved = BytesToPreserve(call.keyspace(), found.value->address(), ranks.size());
-  if (!call.applying() && !call.MayUse(preserved)) return;
+  if (!MayRemoveRanks(call, *found.value, ranks.begin, ranks.size())) return;
   const bool emptied = ranks.size() == found.value->size();
   {
     const Change change(call, found.item, key);

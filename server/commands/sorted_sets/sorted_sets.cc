@@ -11,6 +11,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/collections.h"
 #include "server/commands/count_as.h"
+#include "server/commands/undo_memory.h"
 
 namespace server::commands {
 namespace {
@@ -155,7 +156,9 @@ void ZRem(Call& call) {
     return set.Score(member).has_value();
   };
   const auto remove = [](storage::SortedSet& set, std::string_view member) { set.Remove(member); };
-  RemoveMembers(call, key, call.FindSortedSet(key), KeyEvent::kSortedSet, "zrem", contains, remove);
+  const auto found = call.FindSortedSet(key);
+  if (!found.ok || !MayRemoveMembers(call, found.item)) return;
+  RemoveMembers(call, key, found, KeyEvent::kSortedSet, "zrem", contains, remove);
 }
 
 void ZScore(Call& call) {

@@ -16,6 +16,7 @@
 #include "server/commands/streams/stream_messages.h"
 #include "server/commands/streams/stream_options.h"
 #include "server/commands/streams/stream_replies.h"
+#include "server/commands/undo_memory.h"
 #include "storage/keyspace/note.h"
 #include "storage/types/stream.h"
 
@@ -118,10 +119,29 @@ size_t AppendEntry(Call& call, storage::Stream& stream, StreamId id, storage::St
   return trimmed;
 }
 
+// MayRemove for the whole blocks that a trim drops, once the stream has got `added` more entries.
+bool MayDropBlocks(Call& call, const storage::Item& item, const storage::Stream::Trim& trim,
+                   size_t added) {
+  return MayRemove(call, item.value_address(), [&] {
+    const storage::Stream& stream = item.stream();
+    const size_t excess = stream.size() + added - std::min(stream.size() + added, trim.length_max);
+    size_t entries = 0;
+    size_t bytes = 0;
+    for (const storage::StreamBlock& block : stream.blocks()) {
+      entries += block.size();
+      if (entries > excess && block.last_id() >= trim.first) break;
+      if (trim.limit != 0 && entries > trim.limit) break;
+      bytes += block.memory_bytes();
+    }
+    return bytes;
+  });
+}
+
 // XADD cannot fail once it has appended, so it tries an exact trim with DELREF or ACKED first.
 // Returns false after an error reply.
 bool AdmitTrim(Call& call, storage::Item& item, const storage::HashedKey& key,
                const StreamOptions& options) {
+  if (options.trim && !MayDropBlocks(call, item, *options.trim, /*added=*/1)) return false;
   if (!options.trim_involves_groups() || options.trim->whole_blocks || !call.memory().may_refuse())
     return true;
   return StreamRemoval(call, item, key, *options.references).Trim(*options.trim);
@@ -217,6 +237,7 @@ void XTrim(Call& call) {
   const auto found = call.FindStream(key);
   if (!found.ok) return;
   if (found.item == nullptr) return call.reply.Integer(0);
+  if (!MayDropBlocks(call, *found.item, *options->trim, /*added=*/0)) return;
   size_t trimmed = 0;
   if (options->trim_involves_groups()) {
     StreamRemoval removal(call, *found.item, key, *options->references);

@@ -9,6 +9,7 @@
 #include "storage/checkpoint/capture.h"
 #include "storage/keyspace/digest.h"
 #include "storage/keyspace/digest_walk.h"
+#include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/note.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_codec.h"
@@ -327,7 +328,7 @@ TEST_CASE("undo: a large value is never copied, and takes about as much memory a
   }
 }
 
-// The address of the middle element of a list, sorted set or stream. Null for other types.
+// The address of the middle element of a collection. Null for a set.
 const void* MiddleAddress(const storage::Item& item) {
   const void* address = nullptr;
   storage::IntegerBuffer digits;
@@ -340,6 +341,7 @@ const void* MiddleAddress(const storage::Item& item) {
       return false;
     });
   }
+  if (item.type() == storage::Type::kHash) address = item.hash().Get("1000", digits)->data();
   if (item.type() == storage::Type::kStream) {
     const auto blocks = item.stream().blocks();
     address = blocks[blocks.size() / 2].BytesOf(0, 1).data();
@@ -347,14 +349,15 @@ const void* MiddleAddress(const storage::Item& item) {
   return address;
 }
 
-TEST_CASE("undo: a removal in bulk takes over what it removes, and asks for no memory") {
-  constexpr size_t kElements = 2000;
-  constexpr size_t kElementBytes = 1000;
-  const std::string text(kElementBytes, 'x');
-  Replica replica(1);
+constexpr size_t kBulkElements = 2000;
+constexpr size_t kBulkElementBytes = 1000;
+
+// Fills the replica, and returns commands that each remove most of one value.
+std::vector<Words> PrepareBulkRemovals(Replica& replica) {
+  const std::string text(kBulkElementBytes, 'x');
   Words srem = {"srem", "set"};
   Words hdel = {"hdel", "hash"};
-  for (size_t i = 0; i < kElements; ++i) {
+  for (size_t i = 0; i < kBulkElements; ++i) {
     const std::string number = std::to_string(i);
     replica.Lead({"rpush", "list", text + number});
     replica.Lead({"rpush", "equal", text});
@@ -363,41 +366,83 @@ TEST_CASE("undo: a removal in bulk takes over what it removes, and asks for no m
     replica.Lead({"sadd", "set", srem.emplace_back(text + number)});
     replica.Lead({"hset", "hash", hdel.emplace_back(number), text});
   }
+  return {{"ltrim", "list", "0", "2"},
+          {"ltrim", "list", "-3", "-1"},
+          {"ltrim", "list", "1", "0"},
+          {"lpop", "list", "1500"},
+          {"rpop", "list", "1500"},
+          {"lrem", "equal", "0", text},
+          {"zremrangebyscore", "zset", "3", "1900"},
+          {"zremrangebyrank", "zset", "0", "-1"},
+          {"zpopmax", "zset", "1500"},
+          {"xtrim", "stream", "maxlen", "3"},
+          srem,
+          hdel};
+}
+
+TEST_CASE("undo: a removal in bulk takes over what it removes, and asks for no memory") {
+  Replica replica(1);
+  const std::vector<Words> removals = PrepareBulkRemovals(replica);
   const storage::KeyspaceDigest digest = storage::Digest(replica.keyspace);
   FixedBudget none(0);
-  for (const Words& words : std::vector<Words>{{"ltrim", "list", "0", "2"},
-                                               {"ltrim", "list", "-3", "-1"},
-                                               {"ltrim", "list", "1", "0"},
-                                               {"lpop", "list", "1500"},
-                                               {"rpop", "list", "1500"},
-                                               {"lrem", "equal", "0", text},
-                                               {"zremrangebyscore", "zset", "3", "1900"},
-                                               {"zremrangebyrank", "zset", "0", "-1"},
-                                               {"zpopmax", "zset", "1500"},
-                                               {"xtrim", "stream", "maxlen", "3"},
-                                               srem,
-                                               hdel}) {
+  for (const Words& words : removals) {
     CAPTURE(Joined(words).substr(0, 40));
     const auto item = [&] {
       return replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash(words[1]));
     };
     const void* const address = MiddleAddress(*item());
-    const bool replies_elements = words[0].find("pop") != std::string::npos;
-    replica.memory = replies_elements ? base::kUnlimitedMemory : base::BudgetRef(none);
+    const bool asks = words[0].find("pop") != std::string::npos || words[0] == "lrem";
+    replica.memory = asks ? base::kUnlimitedMemory : base::BudgetRef(none);
     const size_t bytes = replica.keyspace.memory_bytes();
     storage::CountedMemory journal;
     std::pmr::memory_resource* const usual = std::pmr::set_default_resource(&journal);
     storage::UndoLog undo(replica.keyspace);
     std::pmr::set_default_resource(usual);
     REQUIRE(!replica.Lead(words).starts_with('-'));
-    CHECK(replica.keyspace.memory_bytes() < bytes - kElements / 2 * kElementBytes);
-    CHECK(journal.bytes() < kElements * kElementBytes / 16);
+    CHECK(replica.keyspace.memory_bytes() < bytes - kBulkElements / 2 * kBulkElementBytes);
+    CHECK(journal.bytes() < kBulkElements * kBulkElementBytes / 16);
     undo.Undo();
     REQUIRE(storage::Digest(replica.keyspace) == digest);
     // LREM frees the elements, and keeps one of them.
     if (words[0] != "lrem") CHECK(MiddleAddress(*item()) == address);
     CheckAccounts(replica.keyspace);
   }
+}
+
+TEST_CASE("undo: what has to be copied back is reserved until the undo") {
+  Replica replica(1);
+  std::vector<Words> removals = PrepareBulkRemovals(replica);
+  removals.push_back({"xadd", "stream", "maxlen", "3", "*", "field", "value"});
+  Words& hset = removals.emplace_back(Words{"hset", "hash"});
+  for (size_t i = 0; i < kBulkElements; ++i) hset.insert(hset.end(), {std::to_string(i), "v"});
+  const storage::KeyspaceDigest digest = storage::Digest(replica.keyspace);
+  FixedBudget budget(0);
+  replica.memory = budget;
+  for (const Words& words : removals) {
+    CAPTURE(Joined(words).substr(0, 40));
+    std::unique_ptr<storage::FrozenValue> reader;
+    if (words[0] != "lrem") {
+      reader = storage::FrozenValue::Freeze(
+          replica.keyspace,
+          *replica.keyspace.database(0).FindLoaded(replica.keyspace.Hash(words[1])));
+    }
+    storage::UndoLog undo(replica.keyspace);
+    budget.bytes_max = kBulkElements / 2 * kBulkElementBytes;
+    CHECK(replica.Lead(words).starts_with('-'));
+    CHECK(undo.empty());
+    budget.bytes_max = 64 << 20;
+    CHECK(!replica.Lead(words).starts_with('-'));
+    CHECK(budget.held_bytes > kBulkElements / 2 * kBulkElementBytes);
+    undo.Undo();
+    CHECK(budget.held_bytes == 0);
+    REQUIRE(storage::Digest(replica.keyspace) == digest);
+  }
+
+  // Small removals add up.
+  storage::UndoLog undo(replica.keyspace);
+  const Words one = {"lrem", "equal", "1", std::string(kBulkElementBytes, 'x')};
+  for (int i = 0; i < 500; ++i) replica.Lead(one);
+  CHECK(budget.held_bytes > 400 * kBulkElementBytes);
 }
 
 }  // namespace
