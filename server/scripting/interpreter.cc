@@ -38,12 +38,18 @@ void PushArray(lua_State* lua, std::span<const std::string_view> values) {
   }
 }
 
+bool HasGrownMuch(size_t bytes_before, size_t bytes) {
+  return bytes > bytes_before + bytes_before / 4 + (1 << 20);
+}
+
 }  // namespace
 
 struct Interpreter::State {
   Random random;
   LuaMemory memory;
   VariableJournal variables;
+  size_t held_changes = 0;
+  size_t bytes_before_changes = 0;  // The heap before the first of them.
   LuaState lua = NewState(random, memory);
 };
 
@@ -54,9 +60,19 @@ class Interpreter::Change final : public VariableChange {
         alive_(interpreter.lifetime_.token()),
         record_(record),
         bytes_before_(bytes_before),
-        number_(++interpreter.changes_in_effect_) {}
+        number_(++interpreter.changes_in_effect_) {
+    State& state = *interpreter.state_;
+    if (state.held_changes++ == 0) state.bytes_before_changes = bytes_before;
+  }
+  // The records have kept the overwritten values alive.
   ~Change() override {
-    if (alive_) interpreter_.Release(record_);
+    if (!alive_) return;
+    interpreter_.Release(record_);
+    State& state = *interpreter_.state_;
+    --state.held_changes;
+    if (state.held_changes == 0 && interpreter_.run_ == nullptr &&
+        HasGrownMuch(state.bytes_before_changes, state.memory.used()))
+      interpreter_.Collect();
   }
 
   void Undo() override {
@@ -133,8 +149,7 @@ void Interpreter::Collect() {
 
 // Lua collects only while scripts run, so the garbage of a large one might stay for ever.
 void Interpreter::EndWork(size_t bytes_before) {
-  const bool has_grown = memory_bytes() > bytes_before + bytes_before / 4 + (1 << 20);
-  if (state_->memory.TakeNeedsCollection() || has_grown) Collect();
+  if (state_->memory.TakeNeedsCollection() || HasGrownMuch(bytes_before, memory_bytes())) Collect();
   state_->memory.SetBudget(base::kUnlimitedMemory, 0);
 }
 

@@ -111,7 +111,8 @@ void ListSubstitutes(lua_State* lua, int& count, int depth) {
   }
 }
 
-// Puts the substitutes into their parents, or the marked tables back. Allocates nothing.
+// Puts the substitutes into their parents, or the marked tables back. Only the first write to
+// a key of a library's table allocates, in the VariableJournal, and may raise an error.
 void Exchange(lua_State* lua, int count, bool substitutes) {
   for (int at = 1; at <= count; at += 4) {
     for (const int offset : {0, 1, substitutes ? 3 : 2})
@@ -133,6 +134,7 @@ int EncodeMarked(lua_State* lua) {
   lua_pushvalue(lua, kHolder);
   ListSubstitutes(lua, count, 0);
 
+  Exchange(lua, count, /*substitutes=*/false);  // It changes nothing, so it may fail halfway.
   Exchange(lua, count, /*substitutes=*/true);
   lua_pushvalue(lua, kOriginal);
   lua_rawgeti(lua, kHolder, 1);
