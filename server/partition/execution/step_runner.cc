@@ -12,6 +12,7 @@
 #include "server/call/ticks.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/memory/write_meter.h"
+#include "server/partition/execution/omissions.h"
 #include "server/partition/execution/savepoint.h"
 #include "storage/keyspace/tiering/value_tier.h"
 
@@ -86,6 +87,14 @@ size_t EndOfRepeatable(const PartitionCall& call, size_t first) {
   return first;
 }
 
+// A full store must be able to run such a transaction, so it has no savepoint and frees each key at
+// once. It needs none, because a deletion asks for neither memory nor a value on disk.
+bool OnlyDeletesKeys(const PartitionCall& call) {
+  return std::ranges::all_of(call.steps, [](const PartitionCall::Step& step) {
+    return step.command == nullptr || WatchTokenOf(step) || DeletesKeys(*step.command);
+  });
+}
+
 // Runs the steps of an admitted transaction.
 class StepRunner {
  public:
@@ -96,7 +105,7 @@ class StepRunner {
   // Returns nullopt if it has undone all steps for lack of memory.
   std::optional<Gate> Run() {
     ReserveEntry();
-    if (EndOfRepeatable(call_, 0) == call_.steps.size()) {
+    if (EndOfRepeatable(call_, 0) == call_.steps.size() || OnlyDeletesKeys(call_)) {
       RunRange(0, call_.steps.size());
     } else if (!FitsInTrial() || !RunInParts()) {
       return std::nullopt;
@@ -290,7 +299,8 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
 }
 
 bool NeedsSavepoint(const PartitionCall& call) {
-  return call.transaction ? EndOfRepeatable(call, 0) == call.steps.size() : call.has_script();
+  if (!call.transaction) return call.has_script();
+  return EndOfRepeatable(call, 0) == call.steps.size() && !OnlyDeletesKeys(call);
 }
 
 }  // namespace server

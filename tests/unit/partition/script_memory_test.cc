@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/step_runner.h"
 #include "server/scripting/engine.h"
 #include "tests/unit/fixed_budget.h"
 #include "tests/unit/partition/host_fixture.h"
@@ -199,6 +200,32 @@ TEST_CASE("script memory: a function that gets OOM leaves nothing in its library
   CHECK(leader.Run({"FCALL", "grow", "0"}).starts_with("-OOM "));
   CHECK(leader.engine.functions().memory_bytes() < 1 << 20);
   CHECK(leader.Run({"FCALL", "count", "0"}) == "*1\r\n:1000000\r\n");
+}
+
+TEST_CASE("script memory: a value that a function has replaced is freed") {
+  ScriptedLeader leader;
+  leader.budget.bytes_max = 64 << 20;
+  leader.LoadLibrary(R"(
+    local cache
+    redis.register_function('build', function(_, args) cache = args[1]:rep(4e6) return 1 end))");
+  for (const char* letter : {"x", "y"})
+    CHECK(leader.Run({"FCALL", "build", "0", letter}) == ":1\r\n");
+  CHECK(leader.engine.functions().memory_bytes() < 6'000'000);
+}
+
+TEST_CASE("command memory: a transaction that only deletes keys has no savepoint") {
+  ScriptedLeader leader;
+  leader.Run({"SET", "k", "v"});
+  PartitionCall call;
+  call.transaction = true;
+  call.steps.assign(2, {FindCommand("del"), {"del", "k"}, 0, {}});
+  CHECK(!NeedsSavepoint(call));
+  leader.budget.held_bytes = leader.budget.bytes_max;
+  std::string reply;
+  RunPlainly(call, leader.node.host->partition(), reply);
+  CHECK(reply == "*2\r\n:1\r\n:0\r\n");
+  call.steps.push_back({FindCommand("get"), {"get", "k"}, 0, {}});
+  CHECK(NeedsSavepoint(call));
 }
 
 TEST_CASE("command memory: an entry that exceeds the memory is not delivered") {
