@@ -69,7 +69,7 @@ Plan::Next GroupPlan::OnLocked(ByPartition<StepReply> granted) {
 // Scripts may take many rounds, and the last one may have begun just now.
 bool GroupPlan::Regroup(std::span<const uint32_t> silent) {
   if (std::exchange(has_advanced_, false) || !regroup_(silent)) return false;
-  workspace_->OnFailed(silent);
+  workspace_->OnAborted();
   return true;
 }
 
@@ -81,7 +81,6 @@ bool GroupPlan::HasLostClient() {
 
 void GroupPlan::OnFailed(std::span<const uint32_t> partitions) {
   result_.failed_partitions.assign(partitions.begin(), partitions.end());
-  workspace_->OnFailed(partitions);
 }
 
 std::string GroupPlan::Reply(ByPartition<std::vector<std::string>> /*replies*/) {

@@ -39,6 +39,8 @@ class GroupPlan final : public Plan {
   bool Regroup(std::span<const uint32_t> silent) override;
   bool HasLostClient() override;
   void OnFailed(std::span<const uint32_t> partitions) override;
+  void OnAborted() override { workspace_->OnAborted(); }
+  void OnUncertain() override { workspace_->OnUncertain(); }
   void OnCommitted() override { workspace_->OnCommitted(); }
   bool needs_replies() const override { return false; }
   std::string Reply(ByPartition<std::vector<std::string>> replies) override;

@@ -61,6 +61,9 @@ class Plan {
   virtual bool HasLostClient() { return false; }
   // The transaction ends without having run, perhaps because of these partitions.
   virtual void OnFailed(std::span<const uint32_t> /*partitions*/) {}
+  // An attempt will never commit. Another may follow, perhaps after a wait.
+  virtual void OnAborted() {}
+  virtual void OnUncertain() {}  // The coordinator will never learn whether it has committed.
   virtual void OnCommitted() {}
   // False if the reply is known without those of the work.
   virtual bool needs_replies() const = 0;

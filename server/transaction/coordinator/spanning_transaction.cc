@@ -258,6 +258,7 @@ void SpanningTransaction::OnDecided(Replies replies) {
   }
   if (status != Status::kOk) {  // The participants ask the deciding partition themselves.
     ++context_.counts.uncertain;
+    plan_->OnUncertain();
     return Answer(Outcome::Of(Outcome::Status::kUnknown));
   }
   KeepReplies(std::move(replies));
@@ -449,6 +450,7 @@ void SpanningTransaction::KeepReplies(Replies replies) {
 // If an abort is lost, the locks expire.
 void SpanningTransaction::Abort() {
   reply_memory_ = {};
+  plan_->OnAborted();
   for (const auto& [partition, share] : shares_)
     context_.sender.Send(partition, {.kind = Kind::kAbort, .id = id_});
 }

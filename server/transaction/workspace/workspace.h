@@ -78,6 +78,7 @@ class Workspace final : private CommandRunner,
   const std::vector<RelayedValue>& relayed() const { return splitter_.relayed(); }
   // Call it at once if the run cannot commit, before other calls see what its functions have left.
   void UndoVariables() { variables_.Undo(); }
+  void KeepVariables() { variables_.Keep(); }
   // Sends the messages, and counts the commands.
   void Publish();
 

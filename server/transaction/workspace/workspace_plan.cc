@@ -29,13 +29,15 @@ constexpr std::string_view kOtherKeysError =
 // Decides from the progress of an attempt's runs how the next one gets what it lacks.
 class Pace {
  public:
-  void OnGuessed(uint64_t progress) {
-    stalls_ = progress > best_ ? 0 : stalls_ + 1;
-    best_ = std::max(best_, progress);
+  // A function may take another path in a sibling engine, which has variables of its own.
+  void OnGuessed(uint64_t progress, bool has_other_variables) {
+    uint64_t& best = has_other_variables ? sibling_best_ : best_;
+    stalls_ = progress > best ? 0 : stalls_ + 1;
+    best = std::max(best, progress);
     total_ += progress + 1;
   }
   // The next run may take another path, because SPOP and the like choose anew.
-  void OnValuesReplaced() { best_ = 0; }
+  void OnValuesReplaced() { best_ = sibling_best_ = 0; }
 
   // Each run of a script gets further than the last, unless it depends on something that changes
   // between runs, such as os.clock. Its operations then never get their results.
@@ -49,11 +51,12 @@ class Pace {
     constexpr uint64_t kProgressPerWait = 8;
     constexpr uint64_t kWaitsMin = 100;
     const bool repeats_much = stalls_ < 4 && total_ > kRepetitionsMax * (best_ + 1);
-    return repeats_much ? kWaitsMin + best_ / kProgressPerWait : 0;
+    return repeats_much ? kWaitsMin + std::max(best_, sibling_best_) / kProgressPerWait : 0;
   }
 
  private:
   uint64_t best_ = 0;
+  uint64_t sibling_best_ = 0;
   uint64_t total_ = 0;
   int stalls_ = 0;
 };
@@ -103,7 +106,7 @@ class WorkspacePlan final : public Plan {
       relay_.emplace(env_, fetcher_->copies(), workspace_->relayed());
       return RelayOrCommit({});
     }
-    if (!fiber_) pace_.OnGuessed(workspace_->progress());
+    if (!fiber_) pace_.OnGuessed(workspace_->progress(), has_other_variables_);
     if (pace_.is_hopeless()) return {.error = kOtherKeysError};
     fetcher_->Want(workspace_->missing());
     fetcher_->WantResults(conditions_.now_ms, pace_.needs_copies());
@@ -112,10 +115,12 @@ class WorkspacePlan final : public Plan {
     return next;
   }
 
-  void OnFailed(std::span<const uint32_t> /*partitions*/) override {
+  void OnAborted() override {
     EndWaitingRun();
     if (workspace_) workspace_->UndoVariables();
   }
+  // A counter may skip a number, but must not return one twice.
+  void OnUncertain() override { workspace_->KeepVariables(); }
   void OnCommitted() override { workspace_->Publish(); }
   bool needs_replies() const override { return false; }
   std::string Reply(ByPartition<std::vector<std::string>> /*replies*/) override {
@@ -172,13 +177,16 @@ class WorkspacePlan final : public Plan {
     if (!fiber_) {
       if (!workspace_) conditions_.now_ms = env_.time.wall_ms;
       workspace_.emplace(sequence_, env_, *fetcher_, conditions_, budget_);
-      if (!StartWaitingRun()) return RunCalls();
+      const bool waits = StartWaitingRun();
+      has_other_variables_ = waits && CallsFunctions();
+      if (!waits) return RunCalls();
     }
     fiber_->Resume();
     if (!fiber_->ended()) return;
     EndWaitingRun();
-    if (!MayCommit() || !CallsFunctions()) return;
+    if (!MayCommit() || !has_other_variables_) return;
     // The engine of a waiting run has variables of its own, so that run has served only to fetch.
+    has_other_variables_ = false;
     workspace_.emplace(sequence_, env_, *fetcher_, conditions_, budget_);
     RunCalls();
   }
@@ -261,6 +269,7 @@ class WorkspacePlan final : public Plan {
   std::optional<Workspace> workspace_;
   std::unique_ptr<Fiber> fiber_;  // Set while it can wait.
   uint64_t waits_left_ = 0;
+  bool has_other_variables_ = false;           // It calls functions in engine_.
   std::unique_ptr<scripting::Engine> engine_;  // For the runs that can wait.
 };
 

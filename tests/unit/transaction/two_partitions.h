@@ -116,6 +116,8 @@ class TwoPartitions final : public CommandServices {
   Cost cost;
   bool has_redis_replicas = false;
   std::function<void()> before_round = [] {};
+  // It may change the outcome of a step that has run.
+  std::function<void(const StepRequest&, Outcome&)> on_outcome;
   // What the coordinator has counted.
   KeyCounts lookups;
   std::map<std::string_view, size_t> commands;
@@ -154,7 +156,9 @@ class TwoPartitions final : public CommandServices {
     }
     for (auto& [partition, step] : std::exchange(steps_, {})) {
       cost.bytes += step.bytes;
-      step.answer = [this, answer = step.answer](const Outcome& outcome) {
+      step.answer = [this, answer = step.answer, call = step.call](Outcome outcome) {
+        if (const auto request = on_outcome ? StepRequestOf(*call) : std::nullopt)
+          on_outcome(*request, outcome);
         cost.bytes += outcome.reply.size();
         cost.reply_bytes_max = std::max(cost.reply_bytes_max, outcome.reply.size());
         answer(outcome);

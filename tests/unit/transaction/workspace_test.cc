@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "resp/memory_errors.h"
 #include "server/partition/notification/tracked_keys.h"
 #include "storage/keyspace/staged_value.h"
 #include "tests/unit/fixed_budget.h"
@@ -155,6 +156,14 @@ TEST_CASE("workspace: a waiting script that loses its locks starts again") {
   CHECK(cluster.cost.retries == 1);
 }
 
+// Calls the function `next` on the single server, which shares the coordinator's engine.
+std::string RunCounter(TwoPartitions& cluster) {
+  std::string reply;
+  const std::string_view args[] = {"fcall", "next", "0"};
+  RunPlainly(CallOf(*FindCommand("fcall"), args, 0, 2), cluster.hosts[2].host->partition(), reply);
+  return reply;
+}
+
 TEST_CASE("workspace: only the run that commits changes the variables of a library") {
   TwoPartitions cluster;
   cluster.LoadLibrary(R"(
@@ -166,7 +175,8 @@ TEST_CASE("workspace: only the run that commits changes the variables of a libra
       redis.call('set', 'a', key)
       redis.call('set', 'b' .. n, n)
       return n
-    end))");
+    end)
+    redis.register_function('next', function() n = n + 1 return n end))");
   AddChain(cluster, 200);
   const auto count = [](size_t links) {
     const std::string number = std::to_string(links);
@@ -198,12 +208,59 @@ TEST_CASE("workspace: only the run that commits changes the variables of a libra
     CHECK(cluster.Run(count(0)) == ":1\r\n");
     CHECK(cluster.cost.retries == 1);
   }
+  SUBCASE("or that may have committed") {
+    cluster.on_outcome = [](const StepRequest& step, Outcome& outcome) {
+      if (step.kind != StepRequest::Kind::kLock) outcome = Outcome::Of(Outcome::Status::kUnknown);
+    };
+    const PartitionCall call = count(0);
+    std::string answer;
+    cluster.Send(call, answer);
+    cluster.Settle();
+    cluster.Pass(10'000);
+    cluster.coordinator.Tick();
+    cluster.Settle();
+    REQUIRE(cluster.coordinator.counts().uncertain == 1);
+    CHECK(RunCounter(cluster) == ":2\r\n");
+  }
+  SUBCASE("also while it waits for room") {
+    bool has_refused = false;
+    cluster.on_outcome = [&has_refused](const StepRequest& step, Outcome& outcome) {
+      if (step.kind != StepRequest::Kind::kRead) return;
+      outcome = Outcome::Refused(resp::LackError(1 << 20));
+      has_refused = true;
+    };
+    const std::string_view args[] = {"fcall", "next", "2", "a", "b"};
+    std::string answer;
+    cluster.Send(CallOf(*FindCommand("fcall"), args, 0, 2), answer);
+    cluster.Settle();
+    REQUIRE(has_refused);
+    REQUIRE(answer == "");
+    CHECK(RunCounter(cluster) == ":1\r\n");
+  }
   SUBCASE("beside other calls") {
     std::vector<std::string> counts(4);
     for (size_t i = 0; i < counts.size(); ++i) cluster.Send(count(i), counts[i]);
     cluster.Settle();
     CHECK(counts == Words{":1\r\n", ":2\r\n", ":3\r\n", ":4\r\n"});
   }
+}
+
+TEST_CASE("workspace: a function that does more with fresh variables still makes progress") {
+  TwoPartitions cluster;
+  cluster.LoadLibrary(R"(
+    local is_warm = false
+    redis.register_function('next', function() is_warm = true end)
+    redis.register_function('follow', function()
+      for i = 1, is_warm and 0 or 1000 do redis.call('get', 'a') end
+      local key = 'link0'
+      for i = 1, 700 do key = redis.call('get', key) end
+      return key
+    end))");
+  AddChain(cluster, 700);
+  RunCounter(cluster);
+  const std::string_view args[] = {"fcall", "follow", "2", "a", "b"};
+  CHECK(cluster.Run(CallOf(*FindCommand("fcall"), args, 0, 2)) == "$7\r\nlink700\r\n");
+  CHECK(cluster.cost.runs < 50);
 }
 
 TEST_CASE("workspace: locks last while the coordinator makes progress elsewhere") {
