@@ -163,18 +163,17 @@ void Forwarder::OnReply(uint32_t partition, const CallHeader& header, Outcome ou
 // The leader repeats its question until it has an answer.
 void Forwarder::OnRoomWanted(Call& call, size_t bytes) {
   if (call.wanted_bytes != 0) return;
-  if (bytes != 0 && bytes <= call.room.granted_bytes()) {
-    return events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
-                        {.granted_bytes = call.room.granted_bytes()});
-  }
+  if (bytes != 0 && bytes <= call.room.granted_bytes())
+    return AnswerForRoom(call, {.granted_bytes = call.room.granted_bytes()});
   granted_bytes_ -= std::exchange(call.room, {}).granted_bytes();
   call.wanted_bytes = bytes;
-  call.asked_ms = now_ms_;
   if (bytes == 0) return;
-  if (call.command.room.policy == ReplyRoom::Policy::kLaterInRound) return RefuseRoom(call);
-  if (!MustReadFirst(call.command.room, memory_) && GrantRoom(call)) return;
+  ReplyRoom& room = call.command.room;
+  if (room.policy == ReplyRoom::Policy::kLaterInRound) return RefuseRoom(call);
+  if (!MustReadFirst(room, memory_) && GrantRoom(call)) return;
   // A blocked command would hold up the other clients of its key, so it waits in its session.
   if (call.command.wait || bytes > memory_.limit_bytes()) return RefuseRoom(call);
+  if (room.asked_ms == 0) room.asked_ms = now_ms_;
   room_waiters_.emplace_back(call.partition, call.id);
 }
 
@@ -183,22 +182,26 @@ bool Forwarder::GrantRoom(Call& call) {
   const bool is_link_full = granted_bytes_ >= kReplyBytesWaitingMax && !call.command.wait;
   if (is_link_full || !call.room.Grant(call.wanted_bytes, memory_)) return false;
   granted_bytes_ += call.wanted_bytes;
-  events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
-               {.granted_bytes = std::exchange(call.wanted_bytes, 0)});
+  AnswerForRoom(call, {.granted_bytes = call.wanted_bytes});
   return true;
 }
 
 void Forwarder::RefuseRoom(Call& call) {
-  const size_t bytes = std::exchange(call.wanted_bytes, 0);
-  call.returned_bytes = bytes;
+  call.returned_bytes = call.wanted_bytes;
   const bool returns_later = call.command.room.policy != ReplyRoom::Policy::kWait;
   if (returns_later) {
     for (Call& later : queues_.at(call.partition).calls) {
-      if (later.id > call.id && later.client == call.client) later.returned_bytes = bytes;
+      if (later.id > call.id && later.client == call.client)
+        later.returned_bytes = call.wanted_bytes;
     }
   }
-  events_.room(call.to, call.partition, {sender_, shard_, 0, call.id},
-               {.returns_later = returns_later});
+  AnswerForRoom(call, {.returns_later = returns_later});
+}
+
+void Forwarder::AnswerForRoom(Call& call, const RoomAnswer& answer) {
+  call.wanted_bytes = 0;
+  events_.room(call.to, call.partition, {.sender = sender_, .shard = shard_, .id = call.id},
+               answer);
 }
 
 void Forwarder::ServeRoomWaiters() {
@@ -210,9 +213,12 @@ void Forwarder::ServeRoomWaiters() {
       if (GrantRoom(*call)) return true;
       refused_bytes = call->wanted_bytes;
     }
-    if (now_ms_ < call->asked_ms + kRoomWaitMs) return false;
-    RefuseRoom(*call);
-    return true;
+    if (now_ms_ >= call->command.room.asked_ms + kRoomWaitMs) {
+      RefuseRoom(*call);
+    } else if (queues_.at(call->partition).held) {  // All other clients would wait for this call.
+      AnswerForRoom(*call, {.returns_later = true, .throttles = true});
+    }
+    return call->wanted_bytes == 0;
   });
 }
 

@@ -129,8 +129,7 @@ class Forwarder {
     bool ended = false;      // Events::end was called.
     Deferred command;
     RoomGrant room = {};
-    size_t wanted_bytes = 0;  // The leader waits for that much room,
-    uint64_t asked_ms = 0;    // since this time.
+    size_t wanted_bytes = 0;  // The leader waits for that much room.
     // Not 0: this room was refused to it, or to an earlier call that it must not overtake.
     size_t returned_bytes = 0;
 
@@ -156,6 +155,7 @@ class Forwarder {
   void OnRoomWanted(Call& call, size_t bytes);
   bool GrantRoom(Call& call);
   void RefuseRoom(Call& call);
+  void AnswerForRoom(Call& call, const RoomAnswer& answer);
   void ServeRoomWaiters();
   void LoseReply(Call& call);
   void CheckTimeouts(Call& call);

@@ -32,6 +32,8 @@ struct ReplyRoom {
   // On the leader.
   bool is_granted = false;  // `bytes` is the answer to a question.
   size_t wanted_bytes = 0;  // Not 0 while a question is open.
+
+  // When the leader last asked. On the client's node: when the wait for memory began, or 0.
   uint64_t asked_ms = 0;
 };
 
@@ -48,8 +50,11 @@ constexpr size_t FirstRoomBytes(size_t recent_reply_bytes, bool is_first) {
 struct RoomAnswer {
   uint64_t granted_bytes = 0;  // 0: the call must fail for lack of memory,
   bool returns_later = false;  // and so must the calls of its client that wait behind it.
+  bool throttles = false;      // They end with Outcome::Status::kThrottled, and will be sent again.
 
-  static auto Fields(auto& self) { return std::tie(self.granted_bytes, self.returns_later); }
+  static auto Fields(auto& self) {
+    return std::tie(self.granted_bytes, self.returns_later, self.throttles);
+  }
 };
 
 }  // namespace server

@@ -214,7 +214,9 @@ void DeferredCommands::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) 
   std::vector<Deferred> refused = lock_queue_.OnRoom(call, answer);
   if (refused.empty()) return;
   const uint64_t client = refused.front().caller.client;
-  const Outcome refusal = Outcome::Refused(resp::LackError(refused.front().room.wanted_bytes));
+  const Outcome refusal =
+      answer.throttles ? Outcome::Of(Outcome::Status::kThrottled)
+                       : Outcome::Refused(resp::LackError(refused.front().room.wanted_bytes));
   std::erase_if(waiting_, [&](const Deferred& command) {
     if (!answer.returns_later || command.caller.client != client) return false;
     waiting_bytes_ -= command.capped_bytes();

@@ -576,6 +576,18 @@ TEST_CASE("forwarder: a client that does not read leaves memory to the others") 
   CHECK(stage.answers.at(1).granted_bytes == 100'000);
 }
 
+TEST_CASE("forwarder: a call that waits for room does not keep throttled calls from their retry") {
+  RoomStage stage;
+  stage.budget.bytes_max = 0;
+  for (const char* key : {"a", "b"}) stage.Pop(key, {.bytes = 100});
+  stage.Reply(0, Outcome::NeedsRoom(300'000));
+  stage.forwarder.Tick(1);
+  CHECK(stage.answers.empty());
+  stage.Reply(1, Outcome::Of(Outcome::Status::kThrottled));
+  stage.forwarder.Tick(2);
+  CHECK(stage.answers.at(0).throttles);
+}
+
 TEST_CASE("forwarder: a call behind a returned one is returned too, even if it was throttled") {
   RoomStage stage;
   for (const char* key : {"a", "b"})
