@@ -165,9 +165,14 @@ void Forwarder::OnRoomWanted(Call& call, size_t bytes) {
   if (call.wanted_bytes != 0) return;
   if (bytes != 0 && bytes <= call.room.granted_bytes())
     return AnswerForRoom(call, {.granted_bytes = call.room.granted_bytes()});
-  granted_bytes_ -= std::exchange(call.room, {}).granted_bytes();
+  const size_t outgrown_bytes = std::exchange(call.room, {}).granted_bytes();
+  granted_bytes_ -= outgrown_bytes;
   call.wanted_bytes = bytes;
   if (bytes == 0) return;
+  // With the exact size, a reply that grows during each question would never fit.
+  const size_t ample_bytes =
+      std::min(std::max(bytes + bytes / 4, 2 * outgrown_bytes), kForwardedReplyBytesMax);
+  call.spare_bytes = outgrown_bytes != 0 && ample_bytes > bytes ? ample_bytes - bytes : 0;
   ReplyRoom& room = call.command.room;
   if (room.policy == ReplyRoom::Policy::kLaterInRound) return RefuseRoom(call);
   if (!MustReadFirst(room, memory_) && GrantRoom(call)) return;
@@ -178,11 +183,15 @@ void Forwarder::OnRoomWanted(Call& call, size_t bytes) {
 }
 
 bool Forwarder::GrantRoom(Call& call) {
-  // The replies share their link with Raft's entries. Blocked commands ask one after the other.
+  // The replies share their link with Raft's entries. BlockedCalls bounds its own questions.
   const bool is_link_full = granted_bytes_ >= kReplyBytesWaitingMax && !call.command.wait;
-  if (is_link_full || !call.room.Grant(call.wanted_bytes, memory_)) return false;
-  granted_bytes_ += call.wanted_bytes;
-  AnswerForRoom(call, {.granted_bytes = call.wanted_bytes});
+  if (is_link_full) return false;
+  size_t spare_bytes = call.spare_bytes;
+  for (; !call.room.Grant(call.wanted_bytes + spare_bytes, memory_); spare_bytes /= 4) {
+    if (spare_bytes == 0) return false;
+  }
+  granted_bytes_ += call.room.granted_bytes();
+  AnswerForRoom(call, {.granted_bytes = call.room.granted_bytes()});
   return true;
 }
 

@@ -130,6 +130,7 @@ class Forwarder {
     Deferred command;
     RoomGrant room = {};
     size_t wanted_bytes = 0;  // The leader waits for that much room.
+    size_t spare_bytes = 0;   // It gets that much more if possible, because the reply is growing.
     // Not 0: this room was refused to it, or to an earlier call that it must not overtake.
     size_t returned_bytes = 0;
 

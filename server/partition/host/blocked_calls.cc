@@ -168,7 +168,7 @@ Deferred BlockedCalls::Take(Entry entry) {
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
   if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
-  asking_.erase(entry->first);
+  StopAsking(entry);
   polling_.erase(entry->first);
   blocked_.erase(entry);
   return command;
@@ -233,6 +233,12 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kWork);
   size_t reply_bytes = 0;
   size_t remote_bytes = 0;
+  // The clients that wait for a value do not take it from each other, so several may ask at once.
+  const auto passes_asker = [&](const Deferred& asker) {
+    locked_out_.insert(key);
+    remote_bytes += asker.room.wanted_bytes;
+    return asker.command->verb() == Verb::kLeaseKey && remote_bytes <= kRemoteBytesAtOnce;
+  };
   for (const uint64_t id : partition_.key_waits().On(key)) {
     // Once the key is drained, the remaining clients stay blocked without being checked.
     const storage::ItemHead* item = keyspace.database(key.database).Find(hashed);
@@ -252,11 +258,7 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
       return;
     }
     if (command.room.wanted_bytes != 0) {
-      if (partition_.monotonic_ms() >= command.room.asked_ms + kRoomAnswerWaitMs) {
-        RefuseForRoom(entry);
-        continue;
-      }
-      locked_out_.insert(key);
+      if (passes_asker(command)) continue;
       return;
     }
     const bool only_awaits = OnlyAwaits(*command.command);
@@ -270,9 +272,12 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     const Gate gate =
         server::Run(*command.call, partition_, outcome, &request, command.reply_bytes_max());
     if (!request.keys.empty()) continue;
-    const bool needs_room = outcome.status == Outcome::Status::kNeedsRoom;
-    if (needs_room) AskForRoom(entry, outcome.wanted_bytes);
-    if (needs_room || WaitsForMemory(entry->second, outcome)) {
+    if (outcome.status == Outcome::Status::kNeedsRoom) {
+      AskForRoom(entry, outcome.wanted_bytes);
+      if (passes_asker(command)) continue;
+      return;
+    }
+    if (WaitsForMemory(entry->second, outcome)) {
       locked_out_.insert(key);
       return;
     }
@@ -293,9 +298,15 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
 void BlockedCalls::AskForRoom(Entry entry, size_t bytes) {
   Deferred& command = entry->second.command;
   asking_.insert(entry->first);
+  owed_.Add(entry->first, {.keys = entry->second.keys, .writes = true});
   command.room.wanted_bytes = bytes;
   command.room.asked_ms = partition_.monotonic_ms();
   command.answer(Outcome::NeedsRoom(bytes));
+}
+
+void BlockedCalls::StopAsking(Entry entry) {
+  if (asking_.erase(entry->first) != 0)
+    owed_.Remove(entry->first, {.keys = entry->second.keys, .writes = true});
 }
 
 // Its session waits for memory, and then sends the command again.
@@ -310,8 +321,10 @@ void BlockedCalls::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) {
       asking_, [&](uint64_t id) { return blocked_.at(id).command.call->receipt == call; });
   if (asker == asking_.end()) return;
   const uint64_t id = *asker;
-  asking_.erase(asker);
   Blocked& blocked = blocked_.at(id);
+  // A smaller grant answers an earlier question.
+  if (answer.granted_bytes != 0 && answer.granted_bytes < blocked.command.room.wanted_bytes) return;
+  StopAsking(blocked_.find(id));
   for (const std::string& key : blocked.keys)
     partition_.key_waits().KeyChanged(DatabaseOf(blocked.command), key);
   if (answer.granted_bytes == 0) {
@@ -344,6 +357,11 @@ void BlockedCalls::Poll(uint64_t monotonic_ms) {
 
 void BlockedCalls::Tick(uint64_t monotonic_ms) {
   OnUnlocked(/*ran_work=*/false);
+  for (auto next = asking_.begin(); next != asking_.end();) {
+    const auto entry = blocked_.find(*next++);
+    if (monotonic_ms >= entry->second.command.room.asked_ms + kRoomAnswerWaitMs)
+      RefuseForRoom(entry);
+  }
   if (IsPollDue(monotonic_ms)) Poll(monotonic_ms);
   for (const uint64_t id : alarms_.TakeDue(monotonic_ms)) {
     const auto entry = blocked_.find(id);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/call/call.h"
+#include "server/partition/execution/claims.h"
 #include "server/partition/execution/deferred.h"
 #include "server/partition/execution/partition.h"
 #include "server/partition/host/gated_replies.h"
@@ -19,9 +20,11 @@ namespace server {
 class BlockedCalls {
  public:
   BlockedCalls(Partition& partition, GatedReplies& replies)
-      : partition_(partition), replies_(replies) {}
+      : partition_(partition), replies_(replies), owed_(partition.options().random_seed) {}
 
   bool empty() const { return blocked_.empty(); }
+  // The keys of the commands that have found data, and wait for a larger ReplyRoom.
+  const Claims& owed() const { return owed_; }
   // For INFO. Clients of other nodes, and those that wait on several partitions, count elsewhere.
   struct Counts {
     size_t clients = 0;
@@ -44,7 +47,7 @@ class BlockedCalls {
   void Tick(uint64_t monotonic_ms);
   bool WantsTick(uint64_t monotonic_ms) const {
     return alarms_.HasDue(monotonic_ms) || !offered_.empty() || !locked_out_.empty() ||
-           IsPollDue(monotonic_ms);
+           !asking_.empty() || IsPollDue(monotonic_ms);
   }
   // Ends all commands with `error`. READONLY reads stay blocked unless `stale_too` is set.
   void EndAll(bool stale_too);
@@ -72,6 +75,7 @@ class BlockedCalls {
   bool MayRun(const Deferred& command) const;
   void Serve(const KeyWaits::Key& key);
   void AskForRoom(Entry entry, size_t bytes);
+  void StopAsking(Entry entry);
   void RefuseForRoom(Entry entry);
   bool WaitsForMemory(Blocked& blocked, Outcome& outcome);
   Deferred Take(Entry entry);
@@ -83,6 +87,7 @@ class BlockedCalls {
   WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;  // Or short of memory. The next tick serves them.
   std::map<KeyWaits::Key, Offer> offered_;
+  Claims owed_;
   std::set<uint64_t> asking_;   // For a larger ReplyRoom.
   std::set<uint64_t> polling_;  // See BlockRequest::polls.
   uint64_t next_poll_ms_ = 0;

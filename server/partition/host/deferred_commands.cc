@@ -79,7 +79,8 @@ DeferredCommands::DeferredCommands(HostStatus& status, Partition& partition, Gat
                   {.hash_seed = options.partition.random_seed,
                    .waiters_max = waiting_commands_max_,
                    .bytes_max = waiting_bytes_max_,
-                   .has_values = std::bind_front(&AwaitedValues::AreAtHand, &values_)}) {}
+                   .has_values = std::bind_front(&AwaitedValues::AreAtHand, &values_),
+                   .owed = &blocked_.owed()}) {}
 
 // A leader whose address is unknown counts as no leader.
 Admission DeferredCommands::Admit(const Deferred& command) {
@@ -155,8 +156,10 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
       command.call && !command.call->transaction && (command.command->flags & kBlocking) != 0;
   if (may_block) {
     const ColdValues held = std::exchange(command.cold, {});
-    if (const size_t bytes = blocked_.Run(command); bytes != 0)
+    if (const size_t bytes = blocked_.Run(command); bytes != 0) {
+      command.cold.last_deadline_ms = held.last_deadline_ms;
       AwaitRoom(std::move(command), bytes, has_waited);
+    }
   } else {
     RunAtOnce(std::move(command), has_waited, is_nested);
   }
@@ -224,6 +227,11 @@ void DeferredCommands::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) 
     return true;
   });
   for (const Deferred& command : refused) command.answer(refusal);
+}
+
+void DeferredCommands::OnLinkBroken(raft::NodeId node) {
+  for (const ReceiptKey& call : lock_queue_.RoomWaitersOf(node))
+    OnRoom(call, {.returns_later = true, .throttles = true});
 }
 
 void DeferredCommands::RunStep(Deferred command, bool has_waited) {

@@ -49,6 +49,7 @@ class DeferredCommands {
   }
   void OnValuesArrived() { lock_queue_.OnValuesArrived(); }
   void OnRoom(const ReceiptKey& call, const RoomAnswer& answer);
+  void OnLinkBroken(raft::NodeId node);  // Returns the calls that wait for its RoomAnswer.
   // Call it after a command that bypassed Submit, once its reply is complete.
   void AfterDirectCommand() {
     status_.RequestFlush();
@@ -76,7 +77,9 @@ class DeferredCommands {
   }
 
  private:
-  bool HasLocks() const { return !lock_queue_.empty() || !partition_.locked().empty(); }
+  bool HasLocks() const {
+    return !lock_queue_.empty() || !partition_.locked().empty() || !blocked_.owed().empty();
+  }
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
   void RunAtOnce(Deferred command, bool has_waited, bool is_nested);

@@ -43,6 +43,7 @@ LockQueue::LockQueue(LockTable& locks, const Options& options)
       waiters_max_(options.waiters_max),
       bytes_max_(options.bytes_max),
       has_values_(options.has_values),
+      owed_(options.owed),
       claimed_(hash_seed_) {}
 
 bool LockQueue::HasWrites() const {
@@ -53,7 +54,9 @@ bool LockQueue::MayDelay(const Command& command, std::span<const std::string_vie
                          uint64_t client) const {
   bool delays = clients_.contains(client) || (command.flags & kAllKeys) != 0 || IsScript(command);
   (void)ForEachKey(command, args, [&](std::string_view key) {
-    delays = delays || locks_.claims().Conflicts(key, MayChangeKeys(command));
+    const bool writes = MayChangeKeys(command);
+    delays = delays || locks_.claims().Conflicts(key, writes) ||
+             (writes && owed_ != nullptr && owed_->Covers(key));
   });
   return delays;
 }
@@ -61,9 +64,10 @@ bool LockQueue::MayDelay(const Command& command, std::span<const std::string_vie
 bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
   const bool has_values = HasValues(command, empty());
   const bool follows = clients_.contains(command.caller.client);
-  if (has_values && !follows && locks_.claims().empty()) return false;
+  const bool is_ready = has_values && !follows;
+  if (is_ready && locks_.claims().empty() && (owed_ == nullptr || owed_->empty())) return false;
   Claim claim = ClaimOf(command);
-  if (has_values && !follows && !locks_.claims().Conflicts(claim)) return false;
+  if (is_ready && !locks_.claims().Conflicts(claim) && !IsOwed(claim)) return false;
   const bool scans =
       (command.command->flags & kAllKeys) != 0 && !claim.writes && claim.keys.empty();
   Add(highest_, {scans ? Kind::kScan : Kind::kCommand,
@@ -77,7 +81,7 @@ bool LockQueue::Delay(Deferred& command, uint64_t now_ms) {
 bool LockQueue::Delay(Deferred& command, const StepRequest& lock, uint64_t now_ms) {
   const Claim& claim = lock.lock.claim;
   NoteRank(lock.rank);
-  if (HasValues(command, empty()) && !claimed_.Conflicts(claim) &&
+  if (HasValues(command, empty()) && !claimed_.Conflicts(claim) && !IsOwed(claim) &&
       locks_.MakeWayFor(claim, lock.rank, lock.id))
     return false;
   Add(lock.rank, {Kind::kLock, std::move(command), claim, lock.id, now_ms + kWaitMsMax});
@@ -93,11 +97,45 @@ bool LockQueue::DelayForValues(Deferred& step, uint64_t now_ms) {
 void LockQueue::Repeat(Deferred command, bool has_waited, uint64_t now_ms) {
   const Position position = has_waited ? served_ : Position{highest_, true, ++arrivals_};
   Claim claim = ClaimOf(command);
+  if (command.room.wanted_bytes != 0) SetAwaitsRoom(command.caller.client, true);
   AddAt(position, {Kind::kCommand, std::move(command), std::move(claim), {}, now_ms + kWaitMsMax});
 }
 
 bool LockQueue::HasValues(Deferred& command, bool is_first) {
   return command.room.wanted_bytes == 0 && (!has_values_ || has_values_(command, is_first));
+}
+
+bool LockQueue::IsOwed(const Claim& claim) const {
+  return claim.writes && owed_ != nullptr && owed_->Conflicts(claim);
+}
+
+// The client's later commands cannot run either, so they give up their claims too.
+void LockQueue::SetAwaitsRoom(uint64_t client, bool awaits) {
+  if (awaits) {
+    room_clients_.insert(client);
+  } else {
+    room_clients_.erase(client);
+  }
+  blocked_at_.reset();
+  if (!clients_.contains(client)) return;
+  for (const auto& [position, waiter] : waiters_) {
+    if (!position.is_command || waiter.command.caller.client != client) continue;
+    if (awaits) {
+      claimed_.Remove(position.arrival, waiter.claim);
+    } else {
+      claimed_.Add(position.arrival, waiter.claim);
+    }
+  }
+}
+
+std::vector<ReceiptKey> LockQueue::RoomWaitersOf(raft::NodeId node) const {
+  std::vector<ReceiptKey> calls;
+  for (const auto& [position, waiter] : waiters_) {
+    const Deferred& command = waiter.command;
+    if (command.room.wanted_bytes != 0 && command.caller.counted_by == node)
+      calls.push_back(command.call->receipt);
+  }
+  return calls;
 }
 
 std::vector<Deferred> LockQueue::OnRoom(const ReceiptKey& call, const RoomAnswer& answer) {
@@ -106,12 +144,14 @@ std::vector<Deferred> LockQueue::OnRoom(const ReceiptKey& call, const RoomAnswer
     return command.room.wanted_bytes != 0 && command.call->receipt == call;
   });
   if (entry == waiters_.end()) return {};
-  blocked_at_.reset();
+  const uint64_t client = entry->second.command.caller.client;
   if (answer.granted_bytes != 0) {
-    entry->second.command.room = {.bytes = answer.granted_bytes, .is_granted = true};
+    ReplyRoom& room = entry->second.command.room;
+    if (answer.granted_bytes < room.wanted_bytes) return {};  // It answers an earlier question.
+    room = {.bytes = answer.granted_bytes, .is_granted = true};
+    SetAwaitsRoom(client, false);
     return {};
   }
-  const uint64_t client = entry->second.command.caller.client;
   std::vector<Deferred> refused;
   refused.push_back(Take(entry++));
   while (answer.returns_later && entry != waiters_.end()) {
@@ -124,7 +164,8 @@ std::vector<Deferred> LockQueue::OnRoom(const ReceiptKey& call, const RoomAnswer
 
 bool LockQueue::IsFreeFor(const StepRequest& lock) {
   NoteRank(lock.rank);
-  return !claimed_.Conflicts(lock.lock.claim) && !locks_.claims().Conflicts(lock.lock.claim);
+  const Claim& claim = lock.lock.claim;
+  return !claimed_.Conflicts(claim) && !locks_.claims().Conflicts(claim) && !IsOwed(claim);
 }
 
 void LockQueue::NoteRank(const Rank& rank) {
@@ -145,9 +186,12 @@ void LockQueue::AddAt(const Position& position, Waiter waiter) {
   }
   lock_waiters_ += waiter.kind == Kind::kLock ? 1 : 0;
   bytes_ += QueuedBytesOf(waiter.command);
-  claimed_.Add(position.arrival, waiter.claim);
-  if (position.is_command) ++clients_[waiter.command.caller.client];
-  if (waiter.kind != Kind::kCommand || waiter.command.cold.is_postponed) blocked_at_.reset();
+  const uint64_t client = waiter.command.caller.client;
+  if (!position.is_command || !room_clients_.contains(client))
+    claimed_.Add(position.arrival, waiter.claim);
+  if (position.is_command) ++clients_[client];
+  if (waiter.kind != Kind::kCommand || waiter.command.cold.is_postponed || IsOwed(waiter.claim))
+    blocked_at_.reset();
   waiters_.emplace(position, std::move(waiter));
 }
 
@@ -159,6 +203,7 @@ Deferred LockQueue::Take(Waiters::iterator entry) {
   if (entry->first.is_command && --clients_[command.caller.client] == 0)
     clients_.erase(command.caller.client);
   waiters_.erase(entry);
+  if (command.room.wanted_bytes != 0) SetAwaitsRoom(command.caller.client, false);
   assert(!waiters_.empty() || (bytes_ == 0 && clients_.empty() && claimed_.empty()));
   return command;
 }
@@ -189,8 +234,11 @@ void LockQueue::Serve(base::FunctionRef<bool(const Deferred&)> may_run,
     const bool has_values = asks ? HasValues(waiter.command, is_first) : !cold.is_postponed;
     has_room = has_room && (has_values || !cold.is_postponed);
     is_first = is_first && has_values;
-    if (follows || !has_values || !MakeWayFor(waiter, position.rank)) {
-      if (lock_waiters_ != 0) ahead.Add(/*owner=*/0, waiter.claim);
+    const bool yields = !follows && waiter.yields_to_owed && IsOwed(waiter.claim);
+    if (yields) blocked_at_.reset();  // No lock is released when that wait ends.
+    if (follows || !has_values || yields || !MakeWayFor(waiter, position.rank)) {
+      if (lock_waiters_ != 0 && !(position.is_command && room_clients_.contains(client)))
+        ahead.Add(/*owner=*/0, waiter.claim);
       if (position.is_command) clients_ahead.insert(client);
       ++entry;
       continue;
@@ -224,6 +272,8 @@ void LockQueue::Tick(uint64_t now_ms) {
       room.asked_ms = now_ms;
       entry->second.command.answer(Outcome::NeedsRoom(room.wanted_bytes));
     }
+    if (now_ms + kWaitMsMax >= entry->second.deadline_ms + kOwedWaitMsMax)
+      entry->second.yields_to_owed = false;
     awaits_room = awaits_room || cold.wanted_bytes != 0 || room.wanted_bytes != 0;
     const bool advances = entry->first.is_command && (awaits_room || now_ms < advances_until_ms_);
     if (now_ms >= (advances ? cold.last_deadline_ms : entry->second.deadline_ms))

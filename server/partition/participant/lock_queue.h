@@ -1,13 +1,14 @@
 // The commands and transactions that wait for locks, served by rank. A command ranks behind all
 // transactions that it has found, and behind the earlier commands of its client.
 // They wait here for values on disk, for memory and for a larger ReplyRoom too, because that must
-// keep the same orders.
+// keep the same orders. A client that waits for a ReplyRoom holds up no other client.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,7 @@ class LockQueue {
   static constexpr uint64_t kLongWaitMsMax = 30'000;
   // Less than Forwarder::kReplyTimeoutMs, so that the client learns that its command did not run.
   static constexpr uint64_t kRemoteWaitMsMax = 8000;
+  static constexpr uint64_t kOwedWaitMsMax = 1000;  // See Options::owed.
 
   struct Options {
     uint64_t hash_seed = 0;
@@ -36,6 +38,8 @@ class LockQueue {
     size_t bytes_max = SIZE_MAX;
     // See AwaitedValues::AreAtHand. Null: no value is on disk.
     std::function<bool(Deferred&, bool is_first)> has_values = nullptr;
+    // Optional. Blocked clients are about to be served from these keys, so writes to them wait.
+    const Claims* owed = nullptr;
   };
 
   LockQueue(LockTable& locks, const Options& options);
@@ -54,6 +58,7 @@ class LockQueue {
   void OnValuesArrived() { blocked_at_.reset(); }
   // If that call waits here for room and gets none, takes it out, with those that it returns.
   std::vector<Deferred> OnRoom(const ReceiptKey& call, const RoomAnswer& answer);
+  std::vector<ReceiptKey> RoomWaitersOf(raft::NodeId node) const;
 
   // For a step that must not wait: no transaction holds its keys, and nothing waits for them.
   bool IsFreeFor(const StepRequest& lock);
@@ -85,11 +90,14 @@ class LockQueue {
     Claim claim;
     TransactionId id;  // Zero unless it is kLock.
     uint64_t deadline_ms;
+    bool yields_to_owed = true;
   };
   using Waiters = std::map<Position, Waiter>;
 
   void NoteRank(const Rank& rank);
   bool HasValues(Deferred& command, bool is_first);
+  bool IsOwed(const Claim& claim) const;
+  void SetAwaitsRoom(uint64_t client, bool awaits);
   void Add(const Rank& rank, Waiter waiter);
   void AddAt(const Position& position, Waiter waiter);
   Deferred Take(Waiters::iterator entry);
@@ -100,10 +108,12 @@ class LockQueue {
   const size_t waiters_max_;
   size_t bytes_max_;
   const std::function<bool(Deferred&, bool)> has_values_;
+  const Claims* const owed_;
   Waiters waiters_;
   size_t lock_waiters_ = 0;
   Position served_ = {};                // Of the waiter that Serve is running.
-  Claims claimed_;                      // By the waiters.
+  Claims claimed_;                      // By the waiters, except those of room_clients_.
+  std::set<uint64_t> room_clients_;     // Their first command waits for a ReplyRoom.
   std::map<uint64_t, size_t> clients_;  // Counts the waiting commands of each.
   Rank highest_;                        // Of the holders and waiters.
   uint64_t arrivals_ = 0;

@@ -30,7 +30,10 @@ class PeerCalls {
   void OnCallRoom(uint32_t partition, std::string_view payload);
   void OnLinkBroken(raft::NodeId node) {
     waits_.OnLinkBroken(node);
-    for (const auto& host : hosts_.all()) host->partition().watches().Disown();
+    for (const auto& host : hosts_.all()) {
+      host->partition().watches().Disown();
+      host->deferred().OnLinkBroken(node);
+    }
   }
   // The monotonic time at which a caller was last told to look for another leader.
   uint64_t redirected_ms() const { return redirected_ms_; }

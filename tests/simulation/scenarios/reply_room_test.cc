@@ -143,6 +143,74 @@ TEST_CASE("reply room: blocked workers get large jobs in the order in which they
   queue.fleet.cluster.Together(bodies);
 }
 
+TEST_CASE("reply room: a new pop does not overtake a blocked worker whose node is being asked") {
+  TightQueue queue;
+  for (const Words& pop : {Words{"LPOP", "{q}"}, Words{"BLPOP", "{q}", "0.1"}, kPopScript}) {
+    CAPTURE(pop[0]);
+    const auto work = [&queue] {
+      const Reply reply = Client(queue.fleet.cluster, queue.follower).Call({"BLPOP", "{q}", "5"});
+      CHECK(JobNumberIn(reply) == "1");
+    };
+    const auto push_and_pop = [&queue, &pop] {
+      queue.fleet.Run(kSecond);
+      Client client(queue.fleet.cluster, queue.leader);
+      const std::vector<Reply> replies =
+          client.Pipeline({{"RPUSH", "{q}", TightQueue::Job(1), TightQueue::Job(2)}, pop});
+      CHECK(JobNumberIn(replies[1]) == "2");
+    };
+    queue.fleet.cluster.Together({work, push_and_pop});
+  }
+}
+
+TEST_CASE("reply room: a reply that grows during each question still commits") {
+  TightQueue queue;
+  Client(queue.fleet.cluster, queue.leader).Insist({"RPUSH", "{q}", TightQueue::Job(1)});
+  bool is_drained = false;
+  size_t pushed = 1;
+  size_t taken = 0;
+  const auto produce = [&] {
+    RawConnection producer(queue.fleet.cluster, queue.leader);
+    for (; !is_drained && pushed < 2000; ++pushed) {
+      producer.Write(ToResp({"RPUSH", "{q}", "job"}));
+      queue.fleet.Run(kMillisecond / 20);
+    }
+    CHECK(is_drained);
+    queue.fleet.Run(kSecond);
+  };
+  const auto drain = [&] {
+    queue.fleet.Run(5 * kMillisecond);
+    const std::vector<Reply> replies =
+        Client(queue.fleet.cluster, queue.follower)
+            .Pipeline({{"MULTI"}, {"LRANGE", "{q}", "0", "-1"}, {"DEL", "{q}"}, {"EXEC"}});
+    is_drained = true;
+    REQUIRE(replies.back().elements.size() == 2);
+    taken = replies.back().elements[0].elements.size();
+  };
+  queue.fleet.cluster.Together({produce, drain});
+  CHECK(taken + queue.Number({"LLEN", "{q}"}) == pushed);
+}
+
+TEST_CASE("reply room: a client that waits for room holds up no transaction on its keys") {
+  TightQueue queue(/*is_one_redis=*/false, /*partitions=*/2);
+  const std::string elsewhere = queue.fleet.KeyOf(1 - queue.fleet.cluster.PartitionOf("{q}"));
+  queue.Push();
+  queue.LeaveFollower(2 << 20);
+  RawConnection waiter(queue.fleet.cluster, queue.follower);
+  waiter.Write(ToResp({"EVAL", "return redis.call('LPOP', KEYS[1], 100)", "1", "{q}"}));
+  queue.fleet.Run(100 * kMillisecond);
+  REQUIRE(waiter.TakeOutput().empty());
+  SUBCASE("its node lives") {}
+  SUBCASE("its node dies") { queue.fleet.Kill({queue.follower}); }
+  REQUIRE(
+      queue.fleet.Until([&] { return queue.fleet.Leader(0) != 0 && queue.fleet.Leader(1) != 0; }));
+  Client other(queue.fleet.cluster, queue.leader);
+  other.timeout = 3 * kSecond;
+  const std::vector<Reply> replies =
+      other.Pipeline({{"MULTI"}, {"RPUSH", "{q}", "job"}, {"SET", elsewhere, "1"}, {"EXEC"}});
+  REQUIRE(replies.back().elements.size() == 2);
+  CHECK(replies.back().elements[0].text == std::to_string(kQueuedJobs + 1));
+}
+
 // The value stays, so the follower frees nothing as the replies pile up.
 TEST_CASE("reply room: a crowd that reads late stalls no other client, and loses no reply") {
   constexpr size_t kClients = 40;

@@ -562,6 +562,23 @@ TEST_CASE("forwarder: room is reserved from the leader's question until the repl
   }
 }
 
+TEST_CASE(
+    "forwarder: a reply that has outgrown its grant gets spare room, as far as that is free") {
+  RoomStage stage;
+  stage.Pop("a", {.bytes = 100});
+  stage.Reply(0, Outcome::NeedsRoom(100'000));
+  const size_t held_bytes = stage.budget.held_bytes;
+  SUBCASE("it is") {
+    stage.Reply(0, Outcome::NeedsRoom(100'010));
+    CHECK(stage.answers.at(1).granted_bytes == 200'000);
+  }
+  SUBCASE("only the reply fits") {
+    stage.budget.bytes_max = held_bytes + 100;
+    stage.Reply(0, Outcome::NeedsRoom(100'010));
+    CHECK(stage.answers.at(1).granted_bytes >= 100'010);
+  }
+}
+
 TEST_CASE("forwarder: a client that does not read leaves memory to the others") {
   RoomStage stage;
   const auto unsent = std::make_shared<std::atomic<size_t>>(2 << 20);
