@@ -53,7 +53,7 @@ ShardAddress ShardExchange::Locate(uint32_t partition, bool local) const {
 
 bool ShardExchange::Send(ShardAddress to, BatchPart part, std::string& bytes) {
   if (to.remote()) {
-    if (part == BatchPart::kResults) counts_.Flush(to.node);
+    if (part != BatchPart::kCommands) counts_.Flush(to.node);
     return peers_.SendBatch(to.node, part, bytes);
   }
   if (to.shard >= loop_.group().size()) return false;

@@ -169,7 +169,8 @@ bool FrameSender::SendCall(raft::NodeId to, uint32_t partition, const CallHeader
 
 void FrameSender::SendCallReply(raft::NodeId to, uint32_t partition, const CallHeader& header,
                                 PeerFrame kind, std::string_view reply) {
-  SendResponse(to, identity_.HeaderFor(kind, partition), [&](std::string& out) {
+  const bool is_of_write = kind == PeerFrame::kWriteReply;
+  SendResponse(to, identity_.HeaderFor(kind, partition), is_of_write, [&](std::string& out) {
     Encode(header, out);
     if (reply.size() <= kForwardedReplyBytesMax) {
       out += reply;
@@ -194,7 +195,8 @@ bool FrameSender::SendBatch(raft::NodeId to, BatchPart part, std::string_view by
   const auto encode = [bytes](std::string& out) { out += bytes; };
   if (part == BatchPart::kCommands)
     return SendRequest(to, identity_.HeaderFor(PeerFrame::kBatch), encode);
-  SendResponse(to, identity_.HeaderFor(PeerFrame::kBatchResults), encode);
+  SendResponse(to, identity_.HeaderFor(PeerFrame::kBatchResults), part == BatchPart::kWriteResults,
+               encode);
   return true;
 }
 
@@ -208,10 +210,10 @@ bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, 
   return true;
 }
 
-void FrameSender::SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
+void FrameSender::SendResponse(raft::NodeId to, const raft::FrameHeader& header, bool is_of_write,
+                               Encoder encode) {
   PeerLink* const link = links_.LinkTo(to);
-  // The room that its receiver has granted bounds the replies of writes.
-  const bool is_of_write = header.kind == static_cast<uint8_t>(PeerFrame::kWriteReply);
+  // The replies of writes are bounded by their ReplyRoom, or by the limits of a batch.
   if (is_of_write ? IsWritable(link) : TakesBulk(link)) return QueueBulk(*link, header, encode);
   if (!MayQueueMore(state_, unsent_.bytes())) return;
   std::string payload;

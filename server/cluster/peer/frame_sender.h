@@ -44,7 +44,8 @@ class FrameSender {
   using Encoder = base::FunctionRef<void(std::string& out)>;  // It appends the payload.
 
   bool SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
-  void SendResponse(raft::NodeId to, const raft::FrameHeader& header, Encoder encode);
+  void SendResponse(raft::NodeId to, const raft::FrameHeader& header, bool is_of_write,
+                    Encoder encode);
   void SendRaft(uint32_t partition, raft::NodeId from, raft::NodeId to, raft::Message message);
   void SetKeepAlives(uint32_t partition, raft::NodeId from,
                      std::span<const raft::Core::Envelope> messages);

@@ -36,7 +36,11 @@ struct ShardAddress {
   bool operator==(const ShardAddress&) const = default;
 };
 
-enum class BatchPart : uint8_t { kCommands, kResults };
+enum class BatchPart : uint8_t {
+  kCommands,
+  kResults,
+  kWriteResults,  // Results that a congested link must not discard. They arrive as kResults.
+};
 
 // Which replies a sender would rather take from its own replica (replica_read.h).
 enum class ReplicaUse : uint8_t { kNever, kIfCheaper, kAcrossZones, kAlways };

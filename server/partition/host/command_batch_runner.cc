@@ -368,13 +368,15 @@ void CommandBatchRunner::Hold(PartitionHost& host, Gate gate, bool wrote, size_t
 
 void CommandBatchRunner::SendWhenOpen(Held held) {
   if (header_.sender.remote()) held.host->partition().gates().CountHeldReply(held.results.size());
+  const BatchPart part =
+      held.wrote && header_.sender.remote() ? BatchPart::kWriteResults : BatchPart::kResults;
   held.host->replies().AnswerWhenOpen(
       held.gate, {},
-      [this, alive = lifetime_.token(), to = header_.sender,
+      [this, alive = lifetime_.token(), to = header_.sender, part,
        results = std::move(held.results)](const Outcome& outcome) mutable {
         if (!alive) return;
         if (outcome.status != Outcome::Status::kReplied) results = FailAll(results, outcome);
-        env_.transport.Send(to, BatchPart::kResults, results);
+        env_.transport.Send(to, part, results);
       });
 }
 

@@ -46,7 +46,9 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   if (!TakeCallHeader(payload, header)) return;
   std::optional<PartitionCall> call = DecodePartitionCall(payload);
   const size_t room_bytes = call ? RoomOf(*call) : 0;
-  const bool runs_once = call && (room_bytes != 0 || IsClientWrite(*call));
+  // A coordinator has reserved the replies of the steps that write; see ReserveReplies.
+  const bool runs_once = call && (room_bytes != 0 || IsClientWrite(*call) ||
+                                  call->strictest() == &commands::kTransactionWrite);
   const auto answer = [this, from, partition, header, runs_once](Outcome outcome) {
     if (outcome.status == Outcome::Status::kNotLeader ||
         outcome.status == Outcome::Status::kThrottled)

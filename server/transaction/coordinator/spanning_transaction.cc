@@ -138,6 +138,11 @@ void SpanningTransaction::OnRenewed(Replies replies) {
   if (!next.error.empty()) return Fail(Refusal(next.error));
   const std::string lack = ReserveReplies(context_.env, next.reply_bytes, reply_memory_);
   if (!lack.empty()) return Fail(Refusal(lack));
+  // The reply of a reader asks the budget itself when it arrives, and must not count twice.
+  for (const auto& [partition, work] : next.work) {
+    if (!work.writes() && context_.env.leads && !context_.env.leads(partition))
+      reply_memory_.Settle(kCoordinatorReplyCopies * next.reply_bytes[partition]);
+  }
   if (next.relays) lifetime_.OnRelayed();
   next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
   lifetime_.AddScriptTime(now_ms() - before_ms);  // Sending a step reads the clock.
