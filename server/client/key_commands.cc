@@ -12,6 +12,7 @@
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
+#include "server/cluster/forwarding/forwarder.h"
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
@@ -409,7 +410,13 @@ void KeyCommands::OnRightsChanged() {
 void KeyCommands::SubmitBlocking(const Destination& to, const Deferred& command) {
   Deferred attempt = command;
   const uint64_t version = state_.partition_map.version();
-  attempt.answer = status_.lifetime().Guard([this, to, command, version](Outcome outcome) {
+  const uint64_t sent_ms = state_.time.monotonic_ms;
+  const bool leaves = state_.clustered() && !to.spans && !state_.Leads(to.partition);
+  attempt.answer = status_.lifetime().Guard([=, this](Outcome outcome) {
+    // Another node answers this late only if the command has blocked. That has ended the last wait
+    // for memory, so a refusal begins a new one.
+    if (leaves && state_.time.monotonic_ms >= sent_ms + Forwarder::kReplyTimeoutMs)
+      replies_.retry().End();
     if (const size_t wanted = resp::WantedMemoryOf(outcome.reply);
         wanted != 0 && replies_.retry().Wait(wanted, [=, this] { SubmitBlocking(to, command); }))
       return;

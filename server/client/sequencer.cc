@@ -3,8 +3,11 @@
 #include <cassert>
 #include <utility>
 
+#include "resp/memory_errors.h"
 #include "resp/reply_size.h"
 #include "server/api/rerouting.h"
+#include "server/call/protocol_version.h"
+#include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/transaction/coordinator/coordinator.h"
 
@@ -104,6 +107,7 @@ void Sequencer::ReserveInRun(bool stale) {
   CommandRun::Options options{CallerOf(state, session_, stale), !stale && orders_all()};
   options.local = stale || !options.caller.any_slot;
   options.needs_receipts = SeesOneRedis(state, session_);
+  options.lacks_rooms = state.clustered() && state.topology->protocol_version <= kProtocolOf040;
   if (waiting_.empty() || !waiting_.back().takes_units() ||
       waiting_.back().run->options != options) {
     if (spare_.empty()) spare_.emplace_back();
@@ -368,6 +372,9 @@ void Sequencer::OnScriptsEnded(std::vector<WaitingCall> scripts, Outcome outcome
     }
   } else if (outcome.status == kSpans || outcome.status == kUnsupported) {
     scripts[0].alone = true;
+  } else if (resp::WantedMemoryOf(outcome.reply) != 0 ||
+             outcome.reply == Outcome::Refused(kTooLargeToReturnError).reply) {
+    outcomes.push_back(std::move(outcome));  // Only the first script has been tried.
   } else {
     outcomes.assign(scripts.size(), outcome);
   }

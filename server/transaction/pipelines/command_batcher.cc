@@ -133,7 +133,8 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
 // A call takes many times the memory of a small command. A run gets half of what the others leave,
 // and always a little, so that calls for a partition without a leader hold up nobody else.
 //
-// The room for the replies counts too, because they pile up until the round ends.
+// The room for the replies counts too, because they pile up until the round ends. A reply
+// without a room may have any size, so it ends the round.
 size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   constexpr size_t kLeastBytes = 8 << 10;
   constexpr size_t kSharedBytesMax = 32 << 20;  // Well within Forwarder::kCallsMax.
@@ -144,12 +145,15 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
   const size_t most = std::max(kLeastBytes, (shared - std::min(shared, call_bytes_)) / 2);
   size_t bytes = 0;
   size_t units = 0;
-  for (; units < run.portions().size() && bytes < most; ++units) {
+  bool is_full = false;
+  for (; units < run.portions().size() && !is_full; ++units) {
     const RunPortion& portion = run.portions()[units];
-    if (ReturnsValues(run, portion)) bytes += FirstRoomBytes(run.value_bytes, /*is_first=*/false);
+    const bool returns_values = ReturnsValues(run, portion);
+    if (returns_values) bytes += FirstRoomBytes(run.value_bytes, /*is_first=*/false);
     bytes += kCallOverheadBytes + run.RawOf(portion).size();
+    is_full = bytes >= most || (returns_values && run.options.lacks_rooms);
   }
-  if (bytes >= most && units < run.round_units()) run.Narrow(units);
+  if (is_full && units < run.round_units()) run.Narrow(units);
   run.Shorten(units);
   return bytes;
 }

@@ -41,7 +41,8 @@ class CommandRun {
     bool ordered = false;  // All units take effect in order, and not only those of each partition.
     bool local = false;    // Its batches stay on this node.
     bool needs_receipts =
-        false;  // Its writes go to other nodes as calls, which outlast a failover.
+        false;                 // Its writes go to other nodes as calls, which outlast a failover.
+    bool lacks_rooms = false;  // The cluster speaks the protocol of 0.4.0, which has no ReplyRoom.
 
     bool operator==(const Options&) const = default;
   };
