@@ -129,17 +129,17 @@ std::string_view Calculate(Operation operation, Node a, Node b, bool keeps_large
 }
 
 // `results` has a number or null for each match, or for a legacy path only the last number.
-void ReplyWithNumbers(Call& call, bool legacy, Node results) {
-  if (call.reply.version() == 2) return call.reply.Bulk(ToText(legacy ? results.At(0) : results));
-  call.reply.Array(results.CountChildren());
+void WriteNumbers(resp::Writer& reply, bool legacy, Node results) {
+  if (reply.version() == 2) return reply.Bulk(ToText(legacy ? results.At(0) : results));
+  reply.Array(results.CountChildren());
   for (Cursor result(results); result.Next();) {
     const Node node = result.value();
     if (!node.is_number()) {
-      call.reply.Null();
+      reply.Null();
     } else if (IsLargeInteger(node)) {
-      call.reply.Raw(std::string("(").append(ToText(node)).append("\r\n"));  // A big number.
+      reply.Raw(std::string("(").append(ToText(node)).append("\r\n"));  // A big number.
     } else {
-      node.integer() ? call.reply.Integer(*node.integer()) : call.reply.Double(node.number());
+      node.integer() ? reply.Integer(*node.integer()) : reply.Double(node.number());
     }
   }
 }
@@ -176,7 +176,10 @@ void UpdateNumbers(Call& call, std::string_view event, Operation operation) {
   if (target.legacy() && !target.has_edits()) {
     target.Fail(NoSuchPath(call.args[2], " or does not contains a number"));
   }
-  if (target.Commit(event)) ReplyWithNumbers(call, target.legacy(), Node(results.data()));
+  std::string bytes;
+  resp::Writer reply(bytes, call.reply.version());
+  if (!target.failed()) WriteNumbers(reply, target.legacy(), Node(results.data()));
+  if (MayReply(call, bytes.size()) && target.Commit(event)) call.reply.Raw(bytes);
 }
 
 }  // namespace

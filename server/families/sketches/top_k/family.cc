@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "server/call/command_memory.h"
 #include "server/call/numbers.h"
 #include "server/commands/docs/command_doc.h"
 #include "server/families/family_call.h"
@@ -63,6 +64,15 @@ std::string ErrorOf(const Shape& shape) {
          " for width * depth";
 }
 
+// Each of `count` additions may expel a listed item, or an earlier one of the arguments.
+bool MayReplyExpelled(Call& call, const Sketch& sketch, size_t count) {
+  constexpr size_t kBulkOverheadBytes = 16;
+  size_t bytes = sketch.ItemBytesMax(count) + count * kBulkOverheadBytes;
+  const size_t step = (call.args.size() - 2) / count;
+  for (size_t i = 0; i + 1 < count; ++i) bytes += call.args[2 + i * step].size();
+  return MayReply(call, bytes);
+}
+
 void AddAndReply(Call& call, Sketch& sketch, std::string_view item, uint32_t increment) {
   const std::optional<Sketch::Entry> expelled = sketch.Add(item, increment);
   if (!expelled) return call.reply.Null();
@@ -95,7 +105,7 @@ void Reserve(Call& call) {
 void Add(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);
   const Call::Found<Sketch> found = FindSketch(call, key);
-  if (found.value == nullptr) return;
+  if (found.value == nullptr || !MayReplyExpelled(call, *found.value, call.args.size() - 2)) return;
   call.reply.Array(call.args.size() - 2);
   {
     const Change change(call, found.item, key);
@@ -122,6 +132,7 @@ void IncrBy(Call& call) {
     increments.push_back(static_cast<uint32_t>(increment));
   }
 
+  if (!MayReplyExpelled(call, *found.value, increments.size())) return;
   call.reply.Array(increments.size());
   {
     const Change change(call, found.item, key);

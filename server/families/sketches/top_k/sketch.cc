@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "base/memory_budget.h"
 #include "base/murmur_hash.h"
 #include "base/random.h"
 #include "server/families/sketches/top_k/decay.h"
@@ -224,6 +225,13 @@ size_t Sketch::memory_bytes() const {
 }
 
 // This is O(k), like adding an item.
+size_t Sketch::ItemBytesMax(size_t count) const {
+  if (item_bytes_ < base::kUnreservedBytes) return item_bytes_;  // Not worth a scan.
+  size_t longest = 0;
+  for (const Entry& entry : heap_) longest = std::max(longest, entry.bytes.size());
+  return std::min(item_bytes_, count * longest);
+}
+
 size_t Sketch::longest_piece_bytes() const {
   if (item_bytes_ < storage::kLongRecordBytes) return item_bytes_;
   size_t longest = 0;

@@ -51,7 +51,8 @@ class Sketch final : public PagedValue {
   std::optional<Entry> Add(std::string_view item, uint32_t increment);
   uint32_t Count(std::string_view item) const;
   bool IsListed(std::string_view item) const;
-  std::vector<const Entry*> List() const;  // The highest count first.
+  std::vector<const Entry*> List() const;   // The highest count first.
+  size_t ItemBytesMax(size_t count) const;  // No `count` listed items are longer together.
   const Shape& shape() const { return shape_; }
 
   const storage::FamilyType& type() const override { return kType; }
