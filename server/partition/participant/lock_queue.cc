@@ -282,9 +282,12 @@ void LockQueue::Tick(uint64_t now_ms) {
   if (awaits_room) advances_until_ms_ = now_ms + kWaitMsMax;
   if (awaits_room || !late.empty()) blocked_at_.reset();
   bool is_disk = false;  // Later commands may have waited only for their client's earlier ones.
+  std::map<uint64_t, size_t> wanted_rooms;  // By client.
   for (const Deferred& command : late) {
     const ColdValues& cold = command.cold;
-    if (const size_t wanted = std::max(cold.wanted_bytes, command.room.wanted_bytes); wanted != 0) {
+    size_t& room_bytes = wanted_rooms[command.caller.client];
+    room_bytes = std::max(room_bytes, command.room.wanted_bytes);
+    if (const size_t wanted = std::max(cold.wanted_bytes, room_bytes); wanted != 0) {
       command.answer(Outcome::Refused(resp::LackError(wanted)));
       continue;
     }
