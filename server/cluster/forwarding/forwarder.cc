@@ -426,6 +426,10 @@ void Forwarder::PinSlowScripts(uint64_t monotonic_ms, uint64_t busy_ms_max) {
   for (auto& [partition, queue] : queues_) {
     for (Call& call : queue.calls) {
       if (call.state != State::kSent || !call.command.call->has_script()) continue;
+      if (call.wanted_bytes != 0) {  // The leader has undone it, and waits for room.
+        call.seen_ms = 0;
+        continue;
+      }
       if (call.seen_ms == 0) call.seen_ms = monotonic_ms;
       // Both checks may be late, and the leader counts from the tick before the script.
       if (monotonic_ms - call.seen_ms + 3 * kPinEveryMs >= busy_ms_max) call.repeatable = false;

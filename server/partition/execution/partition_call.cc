@@ -120,10 +120,12 @@ Gate RunPipeline(const PartitionCall& call, Partition& partition, Outcome& outco
     const size_t begin = replies.size();
     resp::Writer writer(replies, call.caller.resp_version);
     const Gate gate = RunStep(call, step, partition, writer);
-    if (savepoint.abandoned() || terms.IsExceededBy(replies.size())) {
+    constexpr size_t kArrayHeaderBytesMax = 16;
+    const size_t reply_bytes = kArrayHeaderBytesMax + replies.size();
+    if (savepoint.abandoned() || terms.IsExceededBy(reply_bytes)) {
       if (count == 0) {
         outcome = savepoint.abandoned() ? Outcome{Outcome::Status::kSpans}
-                                        : OutcomeOfLargeReply(replies.size());
+                                        : OutcomeOfLargeReply(reply_bytes);
       }
       base::Truncate(replies, begin);
       savepoint.Undo();
