@@ -162,32 +162,18 @@ TEST_CASE("reply room: a new pop does not overtake a blocked worker whose node i
   }
 }
 
-TEST_CASE("reply room: a reply that grows during each question still commits") {
+// No undo takes back a library's variable. It stands for a producer that pushes during each
+// question.
+TEST_CASE("reply room: a reply that grows with each run still commits") {
   TightQueue queue;
-  Client(queue.fleet.cluster, queue.leader).Insist({"RPUSH", "{q}", TightQueue::Job(1)});
-  bool is_drained = false;
-  size_t pushed = 1;
-  size_t taken = 0;
-  const auto produce = [&] {
-    RawConnection producer(queue.fleet.cluster, queue.leader);
-    for (; !is_drained && pushed < 2000; ++pushed) {
-      producer.Write(ToResp({"RPUSH", "{q}", "job"}));
-      queue.fleet.Run(kMillisecond / 20);
-    }
-    CHECK(is_drained);
-    queue.fleet.Run(kSecond);
-  };
-  const auto drain = [&] {
-    queue.fleet.Run(5 * kMillisecond);
-    const std::vector<Reply> replies =
-        Client(queue.fleet.cluster, queue.follower)
-            .Pipeline({{"MULTI"}, {"LRANGE", "{q}", "0", "-1"}, {"DEL", "{q}"}, {"EXEC"}});
-    is_drained = true;
-    REQUIRE(replies.back().elements.size() == 2);
-    taken = replies.back().elements[0].elements.size();
-  };
-  queue.fleet.cluster.Together({produce, drain});
-  CHECK(taken + queue.Number({"LLEN", "{q}"}) == pushed);
+  Client client(queue.fleet.cluster, queue.follower);
+  client.Insist({"FUNCTION", "LOAD",
+                 "#!lua name=growing\n local runs = 0 "
+                 "redis.register_function('grow', function(keys) runs = runs + 1 "
+                 "redis.call('INCR', keys[1]) return string.rep('x', 100000 + runs) end)"});
+  queue.fleet.Run(kSecond);
+  CHECK(client.Call({"FCALL", "grow", "1", "{q}"}).text.size() == 100'003);
+  CHECK(queue.Number({"GET", "{q}"}) == 1);
 }
 
 TEST_CASE("reply room: a client that waits for room holds up no transaction on its keys") {
