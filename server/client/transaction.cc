@@ -244,16 +244,14 @@ void Transaction::RunInSession(size_t next, Steps steps, const std::function<voi
 }
 
 void Transaction::RunQuery(size_t step, Replies::Answer done) {
-  // A cursor has advanced by then, so its client must not read again.
-  const std::string_view refusal =
-      plan_[step].command->name == "ft.cursor|read"
-          ? "-ERR The cursor was lost during the read: run the query again\r\n"
-          : resp::kRefusedReply;
-  const auto keep = [self = shared_from_this(), refusal,
-                     done = std::move(done)](std::string reply) {
+  // It is no OOM error, after which a client would read on from a cursor that has advanced.
+  static constexpr std::string_view kNoMemoryForRows =
+      "-ERR The transaction lacks the memory for these rows: run the query again\r\n";
+  const auto keep = [self = shared_from_this(), done = std::move(done)](std::string reply) {
     const bool is_small = reply.size() <= resp::kShortReplyBytes ||
                           self->query_bytes_ + reply.size() <= base::kUnreservedBytes;
-    if (!is_small && !self->copy_memory_.Grow(reply.size())) std::string(refusal).swap(reply);
+    if (!is_small && !self->copy_memory_.Grow(reply.size()))
+      std::string(kNoMemoryForRows).swap(reply);
     self->query_bytes_ += reply.size();
     done(std::move(reply));
   };
