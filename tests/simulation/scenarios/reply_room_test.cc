@@ -162,17 +162,15 @@ TEST_CASE("reply room: a new pop does not overtake a blocked worker whose node i
   }
 }
 
-// No undo takes back a library's variable. It stands for a producer that pushes during each
-// question.
+// No undo takes back an option of cjson, which begins at 1000. It stands for a producer that pushes
+// during each question.
 TEST_CASE("reply room: a reply that grows with each run still commits") {
   TightQueue queue;
   Client client(queue.fleet.cluster, queue.follower);
-  client.Insist({"FUNCTION", "LOAD",
-                 "#!lua name=growing\n local runs = 0 "
-                 "redis.register_function('grow', function(keys) runs = runs + 1 "
-                 "redis.call('INCR', keys[1]) return string.rep('x', 100000 + runs) end)"});
-  queue.fleet.Run(kSecond);
-  CHECK(client.Call({"FCALL", "grow", "1", "{q}"}).text.size() == 100'003);
+  const std::string script =
+      "local runs = cjson.encode_max_depth() - 999 cjson.encode_max_depth(1000 + runs) "
+      "redis.call('INCR', KEYS[1]) return string.rep('x', 100000 + runs)";
+  CHECK(client.Call({"EVAL", script, "1", "{q}"}).text.size() == 100'003);
   CHECK(queue.Number({"GET", "{q}"}) == 1);
 }
 
