@@ -20,10 +20,10 @@ namespace base {
 inline constexpr size_t kUnreservedBytes = 64 << 10;
 
 enum class MemoryUse : uint8_t {
-  kWork,     // Replies, parsing, scripts, queries and copies. It displaces few keys.
-  kRetry,    // The room in which refused work runs again. It may displace more keys.
-  kWrite,    // A large request and its copies in the log. It may displace more keys.
-  kData,     // Keys, values and indexes. It leaves a full store enough memory for work.
+  kWork,     // Replies, scripts, queries and copies. It evicts nothing.
+  kRequest,  // Work that begins: a large request and its copies. It queues behind waiting work.
+  kWrite,    // The request of a single write. A cache evicts for what exceeds the pool.
+  kData,     // Keys, values and indexes. A cache evicts as much.
   kUpkeep,   // Checkpoints, snapshots and imports. It gets the last bytes below the limit.
   kReplica,  // Loading and applying. It may pass the limit, as long as the process survives.
 };
@@ -32,6 +32,14 @@ enum class Grant : uint8_t {
   kYes,
   kLater,  // Eviction or the end of other work may free enough.
   kNever,
+};
+
+// Describes a run that was refused memory, and has been undone.
+struct MemoryLack {
+  size_t needed_bytes = 0;  // It needs at least that much.
+  size_t stored_bytes = 0;  // The part of that for MemoryUse::kData.
+  size_t kept_bytes = 0;    // What it has had, and has not freed yet, such as loaded values.
+  size_t rival_bytes = 0;   // What other work held at the refusal.
 };
 
 class BudgetRef;
@@ -43,31 +51,37 @@ class MemoryBudget {
     MemoryUse use;
     size_t bytes;
     size_t held_bytes;  // What the same reservation has already.
-    bool waits;         // The caller will ask again, so keys may be evicted for it.
+    bool waits;         // The caller will ask again, so room may be made for it.
+  };
+  struct State {
+    size_t limit_bytes = SIZE_MAX;  // Of the whole process.
+    size_t pool_bytes = 0;          // What clients' work can have however full the process is.
+    size_t reserved_bytes = 0;
+    bool is_awaited = false;  // Some work is waiting for memory.
   };
 
   virtual ~MemoryBudget() = default;
   virtual Grant Take(const Request& request) = 0;
-  virtual void Settle(size_t bytes) = 0;                   // They are written, or never will be.
-  virtual void Return(MemoryUse use, size_t bytes) = 0;    // They must be settled.
-  virtual size_t SpareForReplicas() = 0;                   // The most that kReplica would get now.
-  virtual size_t limit_bytes() const { return SIZE_MAX; }  // Of the whole process.
+  virtual void Settle(size_t bytes) = 0;                 // They are written, or never will be.
+  virtual void Return(MemoryUse use, size_t bytes) = 0;  // They must be settled.
+  virtual size_t SpareForReplicas() = 0;                 // The most that kReplica would get now.
+  virtual State state() const { return {}; }
   // Whether allocated memory counts before it is written, as under `ulimit -v`.
   virtual bool counts_addresses() const { return true; }
   // The budget that this one asks in turn. Work that outlasts its command must use that.
   inline virtual BudgetRef lasting();
-  // For work that was refused `needed_bytes` and has been undone, except for `kept_bytes` of loaded
-  // values. Begins to make room. Returns the argument for AwaitRoom, or 0 if waiting cannot help.
-  virtual size_t PlanRetry(size_t needed_bytes, size_t /*kept_bytes*/) {
-    return AwaitRoom(needed_bytes) == Grant::kLater ? needed_bytes : 0;
+  // Returns the room to await before the work runs again, or 0 if waiting cannot help.
+  virtual size_t PlanRetry(const MemoryLack& lack) {
+    const bool may_fit = AwaitRoom(MemoryUse::kWork, lack.needed_bytes) == Grant::kLater;
+    return may_fit ? lack.needed_bytes : 0;
   }
 
   // Like Reservation::GrowOrWait, for work that asks for its memory itself once there is room.
-  Grant AwaitRoom(size_t bytes, size_t held_bytes = 0) {
-    const Grant grant = Take({MemoryUse::kRetry, bytes, held_bytes, /*waits=*/true});
+  Grant AwaitRoom(MemoryUse use, size_t bytes, size_t held_bytes = 0) {
+    const Grant grant = Take({use, bytes, held_bytes, /*waits=*/true});
     if (grant != Grant::kYes) return grant;
     Settle(bytes);
-    Return(MemoryUse::kRetry, bytes);
+    Return(use, bytes);
     return grant;
   }
 };
@@ -93,14 +107,17 @@ class BudgetRef {
     if (may_refuse()) budget_->Return(use, bytes);
   }
   size_t SpareForReplicas() const { return may_refuse() ? budget_->SpareForReplicas() : SIZE_MAX; }
-  size_t limit_bytes() const { return may_refuse() ? budget_->limit_bytes() : SIZE_MAX; }
+  MemoryBudget::State state() const {
+    return may_refuse() ? budget_->state() : MemoryBudget::State();
+  }
+  size_t limit_bytes() const { return state().limit_bytes; }
   bool counts_addresses() const { return may_refuse() && budget_->counts_addresses(); }
   BudgetRef lasting() const { return may_refuse() ? budget_->lasting() : *this; }
-  size_t PlanRetry(size_t needed_bytes, size_t kept_bytes) const {
-    return may_refuse() ? budget_->PlanRetry(needed_bytes, kept_bytes) : 0;
+  size_t PlanRetry(const MemoryLack& lack) const {
+    return may_refuse() ? budget_->PlanRetry(lack) : 0;
   }
-  Grant AwaitRoom(size_t bytes, size_t held_bytes = 0) const {
-    return may_refuse() ? budget_->AwaitRoom(bytes, held_bytes) : Grant::kYes;
+  Grant AwaitRoom(MemoryUse use, size_t bytes, size_t held_bytes = 0) const {
+    return may_refuse() ? budget_->AwaitRoom(use, bytes, held_bytes) : Grant::kYes;
   }
 
  private:
@@ -134,7 +151,7 @@ class Reservation {
   // Reserves `more` bytes, or returns false and changes nothing.
   [[nodiscard]] bool Grow(size_t more) { return Ask(more, /*waits=*/false) == Grant::kYes; }
   // The same for a caller that can wait. After kLater, ask again at least every 100 ms, up to a
-  // deadline. A cache evicts for the request meanwhile.
+  // deadline.
   [[nodiscard]] Grant GrowOrWait(size_t more) { return Ask(more, /*waits=*/true); }
   // For memory that grows in small steps, each written before the next call. It asks once for each
   // kUnreservedBytes of growth, so most calls only compare two numbers.

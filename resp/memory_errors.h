@@ -14,7 +14,8 @@ inline constexpr size_t kShortReplyBytes = 128;
 
 // With these two, the command has changed nothing.
 inline constexpr std::string_view kRefusedReply =
-    "-OOM The server lacks the memory for this command: ask for less at once\r\n";
+    "-OOM The server lacks the memory for this command: ask for less at once, or raise "
+    "maxmemory-work\r\n";
 inline constexpr std::string_view kPostponedReplyPrefix =
     "-OOM The server lacks the memory for this command at the moment. Bytes needed: ";
 

@@ -106,8 +106,11 @@ size_t Parser::buffered_bytes() const {
 Parser::Partial Parser::partial() const {
   if (!has_partial()) return {};
   const auto left = static_cast<size_t>(arguments_left_);
-  if (state_ == State::kBulkLength) return {pending_.size(), pending_.size(), spans_.size(), left};
-  return {pending_.size(), scan_ + bulk_bytes_ + 2, spans_.size() + 1, left - 1};
+  std::string_view name;
+  if (!spans_.empty()) name = {pending_.data() + spans_[0].offset, spans_[0].size};
+  if (state_ == State::kBulkLength)
+    return {pending_.size(), pending_.size(), spans_.size(), left, name};
+  return {pending_.size(), scan_ + bulk_bytes_ + 2, spans_.size() + 1, left - 1, name};
 }
 
 void Parser::DropPartial() {

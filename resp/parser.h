@@ -73,6 +73,7 @@ class Parser {
     size_t announced_bytes = 0;  // Up to the end of the current argument.
     size_t arguments = 0;        // Including the current one.
     size_t later_arguments = 0;
+    std::string_view name = {};  // The first argument, once it is complete.
   };
   bool has_partial() const { return state_ >= State::kBulkLength; }
   Partial partial() const;

@@ -87,8 +87,7 @@ void Writer::Replace() {
   out_->resize(begin_);
   rest_ = Rest::kReplaced;
   error_at_ = begin_;
-  // This also makes a cache evict for a client that waits on another node.
-  out_->append(LackReply(memory_.PlanRetry(wanted_bytes_, /*kept_bytes=*/0)));
+  out_->append(LackReply(memory_.PlanRetry({.needed_bytes = wanted_bytes_})));
 }
 
 void Writer::Postpone(size_t wanted_bytes) {

@@ -22,9 +22,10 @@ void CommandMemory::Ask(const MemoryNeed& need) {
   EffectLog* const log = call_.environment_.log;
   base::Reservation stored(budget, base::MemoryUse::kData);
   if (need.stored + need.built > base::kUnreservedBytes) {
-    // Followers repeat the work of a command that is logged as it is.
+    // Followers repeat the work of a command that is logged as it is. They have a pool too.
     const size_t repeated = need.logged != 0 ? need.logged : added_bytes_ + need.used;
-    refused_ = (log != nullptr && !log->ReplicasMayHold(need.stored + need.built + repeated)) ||
+    const size_t borrowed = repeated - std::min(repeated, budget.state().pool_bytes);
+    refused_ = (log != nullptr && !log->ReplicasMayHold(need.stored + need.built + borrowed)) ||
                (need.stored != 0 && !stored.Grow(need.stored));
   }
   const size_t logged = log != nullptr && need.logged != 0 ? log->MemoryToLog(need.logged) : 0;

@@ -11,7 +11,8 @@
 namespace server {
 
 inline constexpr std::string_view kNoMemoryToWriteError =
-    "OOM The server lacks the memory to write so much at once: do it in several steps";
+    "OOM The server lacks the memory to write so much at once: do it in several steps, or raise "
+    "maxmemory-work";
 
 // Estimates what a table takes for each element, beside the element's own bytes.
 inline constexpr size_t kElementOverheadBytes = 64;

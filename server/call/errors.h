@@ -11,7 +11,8 @@ inline constexpr char kScriptKilled[] = "ERR Script killed by user with SCRIPT K
 inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view kNoMemoryForCommand =
-    "OOM The server lacks the memory for this command: do it in smaller steps";
+    "OOM The server lacks the memory for this command: do it in smaller steps, or raise "
+    "maxmemory-work";
 inline constexpr std::string_view kNotUpgradedError =
     "ERR This command can be used once all nodes run a version that knows it";
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";

@@ -62,9 +62,8 @@ inline constexpr Command kDeleteUnreadable = {"unreadable.delete",
                                               ""};
 
 // Two probes that a participant answers itself.
-// reply.size command...  replies how large the command's reply is, or may be if it writes. It is an
-// estimate if the participant lacks the memory to try the command. One long element that writes
-// return may be left out. Its bytes are then appended as one more reply, after those of all probes.
+// reply.size command...  replies how large the command's reply is, after the commands of the
+// earlier such probes. It is an estimate if the participant lacks the memory to try the command.
 inline constexpr Command kReplySize = {
     "reply.size", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 // keys.awaited key...  replies whether a blocked client waits for one of them, as +yes or +no.

@@ -432,9 +432,8 @@ base::Grant Dispatcher::AskToQueue(Args args) const {
   if (total_bytes / base::kUnreservedBytes == queued_bytes / base::kUnreservedBytes)
     return base::Grant::kYes;
   const size_t needed = queued_bytes + session_.multi.queued.size() * sizeof(PartitionCall::Step);
-  if (base::MayAllocate(state_.memory, base::MemoryUse::kWrite, needed)) return base::Grant::kYes;
-  // The surplus saves the next commands a wait.
-  return state_.memory.AwaitRoom(needed + needed / 4, /*held_bytes=*/queued_bytes);
+  if (base::MayAllocate(state_.memory, base::MemoryUse::kWork, needed)) return base::Grant::kYes;
+  return state_.memory.AwaitRoom(base::MemoryUse::kWork, needed, /*held_bytes=*/queued_bytes);
 }
 
 std::string_view Dispatcher::RefusalToQueue(const Command& command, Args args) {

@@ -24,7 +24,7 @@ constexpr size_t kInputWhileHeldMax = 1 << 20;
 // A client that has read nothing for this long probably sends everything first.
 constexpr uint64_t kStalledMs = 5000;
 
-// Under maxmemory-process, the replies of a slow client would take the memory of keys.
+// Under maxmemory-process, the replies of a few slow clients must not fill the pool.
 size_t OutputPauseBytes(const Settings& settings) {
   const uint64_t limit = settings.process_bytes_max();
   return limit == 0 ? kOutputPauseBytes
@@ -167,12 +167,13 @@ void FlowControl::CloseIfHoarding(bool progressed) {
   unread_seconds_ = holds && !progressed && !stalled_.empty() ? unread_seconds_ + 1 : 0;
   pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
   if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;
-  // A full node always has little to spare, so the shortage is measured against the client's size.
-  size_t spare = std::max<size_t>(state_.settings->process_bytes_max() / 8, 16 << 20);
-  if (!pins) spare = std::min(spare, 16 * held_bytes);
-  if (status_.closed() || session_.is_replica() || session_.modes.no_evict ||
-      base::MayAllocate(state_.memory, base::MemoryUse::kWork, spare))
-    return;
+  // Buffers are in the pool, where only waiting work misses them. A pinned value displaces keys.
+  const base::MemoryBudget::State budget = state_.memory.state();
+  const bool is_missed =
+      budget.is_awaited ||
+      (pins && !base::MayAllocate(state_.memory, base::MemoryUse::kWork,
+                                  budget.pool_bytes + replies_.queue().PinnedBytes()));
+  if (status_.closed() || session_.is_replica() || session_.modes.no_evict || !is_missed) return;
   counters_.evicted_clients.Add();
   status_.Close({CloseReason::Kind::kLimit, "it reads too slowly while memory is short"});
 }

@@ -37,7 +37,7 @@ bool Pipeline::RunBatch(uint64_t& now_ns) {
   } else {
     more = ReadBatch();
     if (has_large_input_ && size_ > 0) [[unlikely]]
-      memory_.BeforeRun();
+      memory_.BeforeRun(batch_[0].command != nullptr && IsScript(*batch_[0].command));
   }
   if (size_ > 1) Prefetch();
   if (context_.state.partitions() > 1) dispatcher_.keys().set_spread(FindSpread());
@@ -88,12 +88,20 @@ bool Pipeline::ContinueLargeInput(bool more) {
 bool Pipeline::MayReadOn() {
   // The parser's limits keep the requests of unauthenticated clients small.
   if (!skips_ && !IsTrusted(context_.state, session_)) return true;
-  const base::Grant grant = skips_ ? base::Grant::kNever : memory_.Cover(parser_.partial());
+  const base::Grant grant = skips_ ? base::Grant::kNever : CoverPartial();
   skips_ = grant == base::Grant::kNever;
   if (skips_) parser_.DropPartial();
   if (grant != base::Grant::kLater) return true;
   status_.HoldForPoll(Hold::kRequestMemory);
   return false;
+}
+
+base::Grant Pipeline::CoverPartial() {
+  const resp::Parser::Partial request = parser_.partial();
+  if (!memory_.MustCover(request)) return base::Grant::kYes;
+  const Command* command = context_.state.command_names.Find(request.name);
+  const bool is_write = command != nullptr && command->Has(kGrows) && !session_.multi.open;
+  return memory_.Cover(request, is_write ? base::MemoryUse::kWrite : base::MemoryUse::kRequest);
 }
 
 bool Pipeline::Skip() {

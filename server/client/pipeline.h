@@ -54,6 +54,7 @@ class Pipeline {
   void KeepForLater(std::string_view bytes);
   bool ContinueLargeInput(bool more);
   bool MayReadOn();
+  base::Grant CoverPartial();
   bool Skip();
   bool ReadBatch();
   void ReadPostponed();

@@ -139,8 +139,8 @@ bool Replies::MayRelay(const Command& command, size_t bytes) const {
   if (command.handler == nullptr || !command.Has(kRead) || MayChangeKeys(command)) return true;
   // The reply itself is measured already.
   if (base::Reservation(context_.state.memory, base::MemoryUse::kWork).Grow(1)) return true;
-  // The client's later writes may have run, so the read cannot. Its reply may pass the limit while
-  // room is being made, as long as the next few replies would still fit.
+  // The client's later writes may have run, so the read cannot. Its reply may pass the limit,
+  // as long as the next few replies would still fit.
   constexpr size_t kNextReplies = 4;
   const size_t limit = context_.state.memory.limit_bytes();
   const auto available = static_cast<size_t>(context_.state.settings->available_memory) / 32 * 31;

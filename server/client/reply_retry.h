@@ -13,9 +13,7 @@ namespace server {
 class ReplyRetry {
  public:
   ReplyRetry(const SessionContext& context, SessionStatus& status)
-      : context_(context),
-        status_(status),
-        memory_(context.state.memory, base::MemoryUse::kRetry) {}
+      : context_(context), status_(status), memory_(context.state.memory, base::MemoryUse::kWork) {}
 
   // Calls `again` later, unless the session closes. Returns false if the client must get the error.
   [[nodiscard]] bool Wait(size_t wanted_bytes, std::function<void()> again);

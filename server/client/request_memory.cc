@@ -33,13 +33,16 @@ size_t RequestMemory::MissingFor(size_t request_bytes) const {
   return bytes - std::min(bytes, memory_.bytes());
 }
 
-base::Grant RequestMemory::Cover(const resp::Parser::Partial& request) {
-  if (!reading() &&
-      (request.received_bytes < kUnaskedBytes || GuessedSize(request) <= base::kUnreservedBytes))
-    return base::Grant::kYes;
+bool RequestMemory::MustCover(const resp::Parser::Partial& request) const {
+  return reading() ||
+         (request.received_bytes >= kUnaskedBytes && GuessedSize(request) > base::kUnreservedBytes);
+}
+
+base::Grant RequestMemory::Cover(const resp::Parser::Partial& request, base::MemoryUse use) {
+  if (!reading()) memory_ = base::Reservation(state_.memory, use);
   request_.received_bytes = request.received_bytes;
   const base::Grant grant =
-      MissingFor(ReceivedSize(request)) == 0 ? base::Grant::kYes : Ask(request);
+      MissingFor(ReceivedSize(request)) == 0 ? base::Grant::kYes : Ask(request, use);
   if (grant == base::Grant::kYes) {
     memory_.Settle(request.received_bytes -
                    std::exchange(request_.settled_bytes, request.received_bytes));
@@ -57,7 +60,7 @@ base::Grant RequestMemory::Cover(const resp::Parser::Partial& request) {
   return grant;
 }
 
-base::Grant RequestMemory::Ask(const resp::Parser::Partial& request) {
+base::Grant RequestMemory::Ask(const resp::Parser::Partial& request, base::MemoryUse use) {
   const size_t received = ReceivedSize(request);
   if (request_.is_slow) return memory_.GrowOrWait(MissingFor(received + kRequestStepBytes));
   if (!request_.has_reserved && !has_priority_ && GuessedSize(request) <= kGuessedBytesMax) {
@@ -65,28 +68,35 @@ base::Grant RequestMemory::Ask(const resp::Parser::Partial& request) {
     if (grant != base::Grant::kNever) return grant;
   }
 
-  const uint64_t limit = state_.settings->process_bytes_max();
+  const base::MemoryBudget::State budget = state_.memory.state();
   const size_t announced = AnnouncedSize(request);
   const size_t whole = announced + (request.later_arguments != 0 ? kRequestStepBytes : 0);
   if (!has_priority_) {
     auto& is_taken = state_.counters.request_has_priority;
-    const size_t spare = limit / 8;
+    const size_t spare = budget.pool_bytes;
     if (request_.deadline_ms == 0 && !is_taken && memory_.Grow(MissingFor(whole) + spare)) {
       memory_.ShrinkTo(memory_.bytes() - spare);
       return base::Grant::kYes;
     }
-    if (is_taken.exchange(true)) return base::Grant::kLater;
+    if (is_taken.exchange(true)) {
+      // The request with priority may be waiting for what this one has received.
+      const bool may_finish = request_.has_reserved && request.later_arguments == 0;
+      return may_finish && memory_.Grow(MissingFor(whole)) ? base::Grant::kYes
+                                                           : base::Grant::kLater;
+    }
     has_priority_ = true;
   }
   // A cache evicts only for bytes that keep arriving, and not at all for a hopeless request.
-  const bool may_evict = state_.settings->maxmemory_policy != MaxmemoryPolicy::kNoEviction &&
-                         memory_.bytes() + MissingFor(announced) <= limit / 2;
+  const size_t total = memory_.bytes() + MissingFor(announced);
+  const bool may_evict = use == base::MemoryUse::kWrite &&
+                         state_.settings->maxmemory_policy != MaxmemoryPolicy::kNoEviction &&
+                         total > budget.pool_bytes && total <= budget.limit_bytes / 2;
   return memory_.GrowOrWait(
       MissingFor(may_evict ? std::min(whole, 2 * received + kRequestStepBytes) : whole));
 }
 
 void RequestMemory::KeepUntil(uint64_t marks) {
-  kept_.push_back({marks, std::exchange(memory_, {state_.memory, base::MemoryUse::kWrite})});
+  kept_.push_back({marks, request_.received_bytes, std::move(memory_)});
   Abandon();
 }
 
@@ -105,7 +115,10 @@ void RequestMemory::EndPriority() {
 }
 
 void RequestMemory::OnSecond() {
-  for (Kept& kept : kept_) kept.memory.Settle();  // Its reply may be behind a slow reader's.
+  for (Kept& kept : kept_) {  // It may wait for memory, or its reply behind a slow reader's.
+    kept.memory.Settle();
+    kept.memory.ShrinkTo(kept.request_bytes);
+  }
   const bool is_read = reading() && request_.deadline_ms == 0;
   const size_t before =
       std::exchange(request_.bytes_a_second_ago, is_read ? request_.received_bytes : 0);

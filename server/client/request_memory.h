@@ -20,16 +20,17 @@ class RequestMemory {
   // A request reserves nothing until this much of it has arrived.
   static constexpr size_t kUnaskedBytes = 16 << 10;
 
-  explicit RequestMemory(const ShardState& state)
-      : state_(state), memory_(state.memory, base::MemoryUse::kWrite) {}
+  explicit RequestMemory(const ShardState& state) : state_(state) {}
   ~RequestMemory() { EndPriority(); }
   RequestMemory(const RequestMemory&) = delete;
   RequestMemory& operator=(const RequestMemory&) = delete;
 
+  bool MustCover(const resp::Parser::Partial& request) const;
   // Whether more of the request may be read. After kLater, ask again. kNever ends the request.
-  base::Grant Cover(const resp::Parser::Partial& request);
-  // The request has arrived. Its first copy is made next, and a handler may ask for that itself.
-  void BeforeRun() { memory_.Settle(request_.received_bytes); }
+  base::Grant Cover(const resp::Parser::Partial& request, base::MemoryUse use);
+  // The request has arrived. Its first copy is made next, and a handler may ask for that itself. A
+  // script asks for all its copies.
+  void BeforeRun(bool is_script) { memory_.Settle(is_script ? SIZE_MAX : request_.received_bytes); }
   // Ends the request. Its memory is kept until the output queue has released that many marks.
   void KeepUntil(uint64_t marks);
   void Release(uint64_t marks_released);
@@ -49,10 +50,11 @@ class RequestMemory {
   };
   struct Kept {
     uint64_t marks;
+    size_t request_bytes;
     base::Reservation memory;
   };
 
-  base::Grant Ask(const resp::Parser::Partial& request);
+  base::Grant Ask(const resp::Parser::Partial& request, base::MemoryUse use);
   size_t MissingFor(size_t request_bytes) const;
   void EndPriority();
 

@@ -48,8 +48,11 @@ void AddProcessMemory(const InfoParts& parts, InfoSection& section) {
   const Settings& settings = parts.caller.settings();
   const ShardGroup& group = parts.caller.group();
   section.AddBytes("maxmemory_process", settings.process_bytes_max());
+  const bool has_pool = settings.process_bytes_max() != 0;
+  section.AddBytes("maxmemory_work", has_pool ? MemoryPartsOf(settings).pool : 0);
+  section.AddBytes("maxmemory_request", has_pool ? MemoryPartsOf(settings).request_max() : 0);
   section.AddBytes("maxmemory_data", DataBudget(group, settings));
-  const ReservedMemory::Totals reserved = group.shared().memory.reserved.totals();
+  const WorkPool::Totals reserved = group.shared().memory.pool.totals();
   section.Add("memory_reserved", reserved.held);
   section.Add("memory_for_long_elements", MostOverShards(group, &ShardMemory::record_bytes));
   section.Add("memory_refusals", reserved.refusals);
@@ -88,7 +91,7 @@ void AddMemoryMetrics(const ShardGroup& group, const Settings& settings, http::E
                              .peers = SumOverShards(group, &ShardMemory::peer_bytes)};
   for (const MemoryUse& use : MemoryUses(group, counted))
     out.Sample(use.bytes, {{"use", use.name}});
-  const ReservedMemory::Totals reserved = group.shared().memory.reserved.totals();
+  const WorkPool::Totals reserved = group.shared().memory.pool.totals();
   out.Gauge("memory_reserved_bytes", "Memory reserved for large requests, replies and other work.",
             static_cast<double>(reserved.held));
   out.Counter("memory_refusals_total", "Reservations that were refused.", reserved.refusals);

@@ -154,8 +154,9 @@ void ApplyLogLevel(const Settings& settings) {
 bool LiveConfig::Start() {
   (void)FollowAvailableMemory(config_);
   // Loading begins before the first tick.
-  shards_.shared().memory.reserved.Update({.limit = ReservationLimit(config_.settings()),
-                                           .available_bytes = config_.settings().available_memory});
+  shards_.shared().memory.pool.Update(
+      {.parts = MemoryPartsOf(config_.settings()),
+       .available_bytes = static_cast<uint64_t>(config_.settings().available_memory)});
   ApplyLimits();
   (void)oom_score_.Apply(config_.settings());  // A failure is only logged, as in Redis.
   const std::string fault = ApplyRenames(config_.settings(), shards_.shared().command_names);

@@ -39,13 +39,13 @@ void MemoryWatch::Tick(uint64_t now_ms) {
     prctl(PR_SET_THP_DISABLE, limit != 0 ? 1UL : 0UL, 0UL, 0UL, 0UL);
   }
   if (limit != 0) {
-    UpdateBudget(now_ms, limit);
+    UpdateBudget(now_ms, MemoryPartsOf(settings));
   } else {
     budget_ = {};
     demand_ = MemoryPressure::kNone;
-    shards_.shared().memory.reserved.Update(
-        {.now_ms = now_ms, .limit = ReservationLimit(settings)});
+    shards_.shared().memory.pool.Update({.now_ms = now_ms, .parts = MemoryPartsOf(settings)});
     shards_.shared().memory.data_budget = 0;
+    shards_.shared().memory.key_part = 0;
     shards_.shared().memory.resident_budget = 0;
     shards_.shared().memory.work_bytes = 0;
     shards_.shared().memory.pressure = MemoryPressure::kNone;
@@ -53,6 +53,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
       ReadAllocatorIfStale(now_ms, 0, SumOverShards(shards_, &ShardMemory::data_bytes));
   }
   shards_.shared().limits.log.set_tight(demand_ >= MemoryPressure::kNear);
+  shards_.shared().limits.log.set_awaited(shards_.shared().memory.pool.awaited().bytes != 0);
   UpdateDefrag(now_ms);
   ticked_ms_ = now_ms;
 }
@@ -81,93 +82,107 @@ void MemoryWatch::ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint6
   read_at_ = {.ms = now_ms, .resident = resident, .data = data};
 }
 
-void MemoryWatch::UpdateBudget(uint64_t now_ms, uint64_t limit) {
-  constexpr uint64_t kWarnEveryMs = 60'000;
-  const uint64_t data = SumOverShards(shards_, &ShardMemory::data_bytes);
-  ContainerAccount container = RecentContainerAccount();
-  const uint64_t charge = container.ChargeAgainst(limit);
-  uint64_t resident = ResidentBytes() + charge;
+// Without the container's charge.
+uint64_t MemoryWatch::MeasureResident(uint64_t now_ms, const MemoryParts& parts, uint64_t data) {
+  const uint64_t resident = ResidentBytes();
   ReadAllocatorIfStale(now_ms, resident, data);
-  if (ProcessBudget::NeedsPurge(limit, resident, allocator_.dirty)) {
-    PurgeAllocator();
-    allocator_.dirty = 0;
-    resident = ResidentBytes() + charge;
-  }
+  const bool is_full = parts.PressureOf(resident, /*reserved=*/0) != MemoryPressure::kNone;
+  if (!is_full || allocator_.dirty <= parts.upkeep()) return resident;
+  PurgeAllocator();
+  allocator_.dirty = 0;
+  return ResidentBytes();
+}
+
+// A replay lasts until one pass of defragmentation has closed its holes.
+bool MemoryWatch::IsReplaying(bool is_within_limit) {
+  const bool applies = SumOverShards(shards_, &ShardMemory::replaying) != 0;
+  if (applies) replay_pass_ = defrag_.pass() + 1;
+  const bool closes_holes = !idle() && defrag_.pass() <= replay_pass_ && is_within_limit;
+  if (!applies && !closes_holes) replay_pass_ = 0;
+  const Settings& settings = config_.settings();
+  return replay_pass_ != 0 && settings.cluster_enabled && settings.tiering != TieringMode::kYes;
+}
+
+void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
+  constexpr uint64_t kWarnEveryMs = 60'000;
   SharedState& shared = shards_.shared();
-  const ReservedMemory::Totals reserved = shared.memory.reserved.totals();
-  const uint64_t record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes);
+  const uint64_t data = SumOverShards(shards_, &ShardMemory::data_bytes);
+  const uint64_t own = MeasureResident(now_ms, parts, data);
+  ContainerAccount container = RecentContainerAccount();
+  const uint64_t resident = own + container.ChargeAgainst(parts.limit);
+  container.socket_bytes = 0;
+  const uint64_t without_sockets = own + container.ChargeAgainst(parts.limit);
+  const WorkPool::Totals reserved = shared.memory.pool.totals();
+  const WorkPool::Wait awaited = shared.memory.pool.awaited();
+  const uint64_t written = reserved.held - reserved.unwritten;
   const bool is_copying = SumOverShards(shards_, &ShardMemory::copying) != 0;
-  const bool is_replaying = SumOverShards(shards_, &ShardMemory::replaying) != 0;
-  if (is_replaying) replay_pass_ = defrag_.pass() + 1;
-  const bool closes_replay_holes = !idle() && defrag_.pass() <= replay_pass_ && resident <= limit;
-  if (!is_replaying && !closes_replay_holes) replay_pass_ = 0;
-  const ProcessBudget::Sample sample{
+  const KeyBudget::Sample sample{
       .now_ms = now_ms,
-      .limit = limit,
-      .available = static_cast<uint64_t>(config_.settings().available_memory),
-      .resident = resident,
+      .parts = parts,
+      .resident = Excess(resident, allocator_.dirty),
       .data = data,
-      .waste = HolesOf(allocator_) + allocator_.dirty,
-      .copying = is_copying,
+      .holes = HolesOf(allocator_),
+      .buffers = written + SumOverShards(shards_, &ShardMemory::log_bytes) +
+                 SumOverShards(shards_, &ShardMemory::peer_bytes) +
+                 shards_.Sum(&ShardStats::message_bytes) + resident - without_sockets,
+      .reserved = reserved.work,
+      .record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes),
+      .is_in_transit = is_copying || shared.lazy_free.pending() != 0,
+      .is_replaying = IsReplaying(resident <= parts.limit),
+      .has_large_work = (awaited.bytes != 0 ? reserved.work : reserved.requests) > parts.upkeep(),
       .is_delayed = shards_[0].state().pause.active() ||
                     (is_copying && config_.settings().tiering == TieringMode::kYes),
-      .freeing = shared.lazy_free.pending() != 0,
-      .replaying = replay_pass_ != 0 && config_.settings().cluster_enabled &&
-                   config_.settings().tiering != TieringMode::kYes,
-      .temporary = reserved.temporary + reserved.awaited,
-      .promised = std::max(reserved.unwritten + reserved.awaited, record_bytes),
-      .lent = std::min(reserved.held - reserved.temporary, record_bytes),
-      .awaited = reserved.awaited};
-  const uint64_t budget = budget_.Update(sample);
+      .evicted_bytes = awaited.evicted_bytes,
+      .dropped_bytes = awaited.dropped_bytes};
+  budget_.Update(sample);
+  PublishBudget(sample, written);
   PublishWork(sample);
-  demand_ =
-      ProcessBudget::PressureOf(limit, ProcessBudget::DemandOf(sample) +
-                                           SumOverShards(shards_, &ShardMemory::leader_work_bytes));
   // Pressure slows reading, which would keep the sockets full.
-  container.socket_bytes = 0;
-  const uint64_t pressing = resident - charge + container.ChargeAgainst(limit);
-  // Granted work may come close to the limit, and must not be slowed for that.
-  const uint64_t granted =
-      pressing > limit ? 0 : std::min({reserved.temporary, limit / 32, pressing});
-  shared.memory.pressure = ProcessBudget::PressureOf(limit, pressing - granted);
-  const Settings& settings = config_.settings();
-  const bool may_evict =
-      settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof;
-  const uint64_t movable = MovableBytes(shards_, settings.tiering);
-  const uint64_t kept =
-      std::max(ProcessBudget::FloorOf(limit), may_evict ? 0 : Excess(data, movable));
-  // With tiering, keys leave a quarter of their budget to values. Passing work takes that first.
-  const uint64_t lasting =
-      std::min(budget_.lasting_bytes(), may_evict ? budget / 3 * 4 : UINT64_MAX);
-  const uint64_t untiered = may_evict ? budget : budget_.StoreBytes(sample);
-  shared.memory.data_budget = settings.tiering == TieringMode::kYes ? lasting : untiered;
-  shared.memory.resident_budget = budget;
-  const uint64_t value_room = Excess(budget_.lasting_bytes(), Excess(data, movable));
-  shared.memory.reserved.Update(
-      {.now_ms = now_ms,
-       .limit = limit,
-       .available_bytes = settings.available_memory,
-       .evicts = (may_evict || movable > limit / 64) && !budget_.is_eviction_stuck(),
-       .transient_bytes = sample.freeing || sample.copying
-                              ? resident - std::min(resident, data)
-                              : SumOverShards(shards_, &ShardMemory::log_bytes) +
-                                    (idle() ? 0 : HolesOf(allocator_) / 2),
-       .freeable_bytes = Excess(data + sample.waste, kept),
-       .value_room_bytes = settings.tiering == TieringMode::kYes ? value_room : 0,
-       .excess_data_bytes = Excess(data, budget_.lasting_bytes())});
-  const bool is_short = resident > limit || budget < limit / 4;
+  shared.memory.pressure = parts.PressureOf(without_sockets, reserved.work);
+  const uint64_t wanted = awaited.bytes + MostOverShards(shards_, &ShardMemory::leader_work_bytes);
+  demand_ = parts.PressureOf(resident + wanted, wanted == 0 ? reserved.work : 0);
+
+  const bool is_short = resident > parts.limit || budget_.part_bytes() < 2 * parts.keys_min();
   if (!is_short || (warned_ms_ != 0 && now_ms - warned_ms_ < kWarnEveryMs)) return;
   warned_ms_ = now_ms;
   logging::Warn("memory is short, see INFO memory: resident={} maxmemory-process={} data={}",
-                resident, limit, data);
+                resident, parts.limit, data);
+}
+
+void MemoryWatch::PublishBudget(const KeyBudget::Sample& sample, uint64_t written_bytes) {
+  NodeMemory& memory = shards_.shared().memory;
+  const Settings& settings = config_.settings();
+  const bool may_evict =
+      settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction && !settings.replicaof;
+  // With tiering, keys leave a quarter of their budget to values. Passing work takes that first.
+  const uint64_t tiered =
+      std::min(budget_.part_bytes(), may_evict ? budget_.bytes() / 3 * 4 : UINT64_MAX);
+  memory.data_budget = settings.tiering == TieringMode::kYes ? tiered : budget_.bytes();
+  memory.key_part = budget_.part_bytes();
+  memory.resident_budget = budget_.resident_bytes();
+  const bool can_shrink = !budget_.is_eviction_stuck();
+  const uint64_t movable = std::min(sample.data, MovableBytes(shards_, settings.tiering));
+  const uint64_t lasting = sample.data + budget_.program_bytes();
+  memory.pool.Update(
+      {.now_ms = sample.now_ms,
+       .parts = sample.parts,
+       .available_bytes = static_cast<uint64_t>(settings.available_memory),
+       .contents = {.program_bytes = budget_.program_bytes(),
+                    .key_part_bytes = budget_.part_bytes(),
+                    .data_bytes = sample.data,
+                    .droppable_bytes = can_shrink ? movable : 0,
+                    .unreserved_bytes = Excess(sample.resident, lasting + written_bytes),
+                    .evicts = may_evict && can_shrink}});
 }
 
 // Every change is sent to all nodes, so the figure is coarse. It stays while the work's entry or
 // reply is on its way.
-void MemoryWatch::PublishWork(const ProcessBudget::Sample& sample) {
+void MemoryWatch::PublishWork(const KeyBudget::Sample& sample) {
   constexpr uint64_t kKeptMs = 2000;
-  const uint64_t step = sample.limit / 32 + 1;
-  const uint64_t bytes = sample.temporary / step * step;
+  const uint64_t step = sample.parts.upkeep() + 1;
+  const uint64_t beyond_pool = budget_.part_bytes() - budget_.resident_bytes();
+  const bool is_tiered = config_.settings().tiering != TieringMode::kNo;
+  const uint64_t bytes = is_tiered ? (beyond_pool + step - 1) / step * step : 0;
   std::atomic<uint64_t>& published = shards_.shared().memory.work_bytes;
   if (bytes < published && sample.now_ms < worked_ms_ + kKeptMs) return;
   published = bytes;

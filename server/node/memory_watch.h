@@ -10,6 +10,7 @@
 #include "server/platform/io/process_memory.h"
 #include "server/platform/io/worker.h"
 #include "server/shard/memory/defrag_schedule.h"
+#include "server/shard/memory/key_budget.h"
 
 namespace server {
 
@@ -23,13 +24,16 @@ class MemoryWatch {
  private:
   void FollowContainer();
   void ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data);
-  void UpdateBudget(uint64_t now_ms, uint64_t limit);
-  void PublishWork(const ProcessBudget::Sample& sample);
+  uint64_t MeasureResident(uint64_t now_ms, const MemoryParts& parts, uint64_t data);
+  bool IsReplaying(bool is_within_limit);
+  void UpdateBudget(uint64_t now_ms, const MemoryParts& parts);
+  void PublishBudget(const KeyBudget::Sample& sample, uint64_t written_bytes);
+  void PublishWork(const KeyBudget::Sample& sample);
   void UpdateDefrag(uint64_t now_ms);
 
   LiveConfig& config_;
   ShardGroup& shards_;
-  ProcessBudget budget_;
+  KeyBudget budget_;
   MemoryPressure demand_ = MemoryPressure::kNone;  // With the memory that requests wait for.
   DefragSchedule defrag_;
   uint64_t replay_pass_ = 0;  // The last pass for the holes of a replay. 0: there are none.

@@ -173,7 +173,7 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   // The control group is exempt, because CONFIG SET needs it.
   PartitionHost::Options options{.partition = {.memory = id == kControlGroup
                                                              ? base::kUnlimitedMemory
-                                                             : shards_.shared().memory.reserved}};
+                                                             : shards_.shared().memory.pool}};
   options.partition.id = id;
   options.partition.raft.id = replica;
   options.partition.raft.seed = random_seed_ ^ (uint64_t{id} * 0x9e3779b97f4a7c15);

@@ -117,7 +117,7 @@ bool NodeStorage::OpenStore() {
       if (!store) return tl::unexpected(store.error());
       return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
     }
-    const storage::CheckpointStore::Options options{.memory = shards_.shared().memory.reserved};
+    const storage::CheckpointStore::Options options{.memory = shards_.shared().memory.pool};
     if (has_peers) return storage::CheckpointStore::OpenOrReplace(directory, options);
     auto store = storage::CheckpointStore::Open(directory, options);
     if (!store) return tl::unexpected(store.error());
@@ -244,7 +244,7 @@ bool NodeStorage::ConvertLogs() {
         storage::OpenLog(*directory_, *disk_, index, LogOptions(index), [](uint64_t, uint64_t) {});
     if (log) DropStrays(**log, index, changed.logs);
     const storage::Status status =
-        log ? ConvertLog(settings_, self_, *disk_, **log, *store_, shards_.shared().memory.reserved)
+        log ? ConvertLog(settings_, self_, *disk_, **log, *store_, shards_.shared().memory.pool)
             : storage::Status(tl::unexpected(log.error()));
     if (!status) {
       logging::Error("cannot change to 'appendonly no' without losing log {}: {}", index,

@@ -34,7 +34,7 @@ LuaMemory& LuaMemory::Of(lua_State* lua) {
 
 void LuaMemory::SetBudget(base::BudgetRef budget, size_t free_bytes) {
   budget_ = budget;
-  reservation_ = base::Reservation(budget, base::MemoryUse::kRetry);
+  reservation_ = base::Reservation(budget, base::MemoryUse::kWork);
   free_bytes_ = free_bytes;
 }
 
@@ -58,9 +58,8 @@ bool BufferLimit::Allows(size_t bytes) {
   if (!exceeded_ && bytes > allowed_bytes_ + base::kUnreservedBytes) {
     allowed_bytes_ = bytes;
     // A buffer doubles its capacity beside the old one.
-    exceeded_ =
-        bytes >= LuaMemory::kBytesMax ||
-        !base::MayAllocate(LuaMemory::Of(lua_).budget(), base::MemoryUse::kRetry, 2 * bytes);
+    exceeded_ = bytes >= LuaMemory::kBytesMax ||
+                !base::MayAllocate(LuaMemory::Of(lua_).budget(), base::MemoryUse::kWork, 2 * bytes);
   }
   return !exceeded_;
 }

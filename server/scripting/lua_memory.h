@@ -38,7 +38,7 @@ class LuaMemory {
   bool MayGrow(size_t old_size, size_t size);
 
   base::BudgetRef budget_ = base::kUnlimitedMemory;
-  base::Reservation reservation_{budget_, base::MemoryUse::kRetry};
+  base::Reservation reservation_{budget_, base::MemoryUse::kWork};
   VariableJournal* journal_ = nullptr;
   size_t free_bytes_ = 0;
   size_t used_ = 0;

@@ -180,10 +180,7 @@ void Maintenance::PublishMemory() {
   gauges_.copying.Set(copying);
   gauges_.replaying.Set(replaying);
   gauges_.leader_work_bytes.Set(leader_work_bytes);
-  // A single cache without a log reads values only on request, and can evict then.
-  const bool evicts_on_request = !loop_.state().clustered() && !loop_.settings().appendonly &&
-                                 loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
-  gauges_.record_bytes.Set(evicts_on_request ? 0 : record_bytes);
+  gauges_.record_bytes.Set(record_bytes);
 }
 
 void Maintenance::CheckpointAll(OnCheckpointed done) {

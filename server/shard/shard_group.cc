@@ -33,7 +33,7 @@ void ShardGroup::Create(const Options& options, const NodeEvents& node) {
                    .topology = options.topology,
                    .users = options.users,
                    .shards = std::max(loops, logs_),
-                   .memory = shared_.memory.reserved};
+                   .memory = shared_.memory.pool};
   if (settings.cluster_enabled) {
     const auto kill = [this](scripting::Kind kind) {
       shared_.scripts.long_scripts.Kill(kind, [](std::string_view) {});

@@ -21,12 +21,8 @@ size_t RoomGrant::Offer(const ReplyRoom& room, base::BudgetRef budget) {
 }
 
 bool RoomGrant::Grant(size_t bytes, base::BudgetRef budget) {
-  memory_ = base::Reservation(budget, base::MemoryUse::kRetry);
-  const size_t needed = MemoryToReceive(bytes, budget);
-  const base::Grant grant = memory_.GrowOrWait(needed);
-  // A store cannot make room. It has more for a request that does not wait.
-  const bool fits =
-      grant == base::Grant::kYes || (grant == base::Grant::kNever && memory_.Grow(needed));
+  memory_ = base::Reservation(budget, base::MemoryUse::kWork);
+  const bool fits = memory_.GrowOrWait(MemoryToReceive(bytes, budget)) == base::Grant::kYes;
   granted_bytes_ = fits ? bytes : 0;
   return fits;
 }

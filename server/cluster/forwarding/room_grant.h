@@ -13,7 +13,7 @@ class RoomGrant {
   // Returns the room to send with the call: that of `room` if the memory is free, or else what
   // needs no reservation.
   size_t Offer(const ReplyRoom& room, base::BudgetRef budget);
-  // Reserves what the leader has asked for. After false, a cache evicts for a while.
+  // Reserves what the leader has asked for. After false, new requests wait for a while.
   [[nodiscard]] bool Grant(size_t bytes, base::BudgetRef budget);
   size_t granted_bytes() const { return granted_bytes_; }
 

@@ -26,7 +26,8 @@ struct MemoryShares {
   std::vector<ReplicaMemory> replicas;
   uint64_t capacity = 0;  // What the budget would be without maxmemory, roughly. 0 means unknown.
   bool feeds_redis = false;  // It keeps a stream for Redis replicas, which need values whole.
-  // What large work has lately held or awaited. Its entries and replies need room on followers too.
+  // With tiering, what work has lately taken beyond the pool. Followers drop as many values,
+  // because they cannot refuse its entries.
   uint64_t work_bytes = 0;
   uint64_t disk_room = 0;  // What `tiering-max-disk 0` comes to on its disk. 0 means unknown.
   bool compresses = false;

@@ -23,10 +23,23 @@ size_t SpareBytesFor(PeerFrame kind, size_t size, base::BudgetRef memory) {
   return std::max(base::BytesToMove(size), UnaskedBytesOf(kind, memory));
 }
 
+base::Grant AskToJoin(PeerFrame kind, size_t size, base::BudgetRef memory) {
+  if (size <= UnaskedBytesOf(kind, memory)) return base::Grant::kYes;
+  const size_t spare_bytes = SpareBytesFor(kind, size, memory);
+  if (IsReply(kind)) {
+    const bool fits = base::MayAllocate(memory, base::MemoryUse::kReplica, spare_bytes);
+    return fits ? base::Grant::kYes : base::Grant::kNever;
+  }
+  const auto use = kind == PeerFrame::kCall ? base::MemoryUse::kWrite : base::MemoryUse::kWork;
+  return memory.AwaitRoom(use, spare_bytes, /*held_bytes=*/size);
+}
+
 }  // namespace
 
 size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory) {
   constexpr size_t kMost = 16 << 20;
+  if (kind == PeerFrame::kCall && memory.state().pool_bytes != 0)
+    return std::min(kMost, memory.state().pool_bytes / 8);
   return kind == PeerFrame::kCallReply ? std::min(kMost, memory.limit_bytes() / 16) : kMost;
 }
 
@@ -116,8 +129,9 @@ bool PartJoiner::AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const {
   const size_t size = payload_.size() + more_bytes;
   if (payload_.empty() || drops_ || !IsReply(kind) || size <= UnaskedBytesOf(kind, memory))
     return false;
-  return base::Reservation(memory, base::MemoryUse::kReplica).GrowOrWait(more_bytes + size) ==
-         base::Grant::kLater;
+  return !base::MayAllocate(memory, base::MemoryUse::kReplica, more_bytes + size) &&
+         memory.AwaitRoom(base::MemoryUse::kWork, more_bytes + size, payload_.size()) ==
+             base::Grant::kLater;
 }
 
 std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader::Frame& part,
@@ -134,12 +148,12 @@ std::optional<raft::FrameReader::Frame> PartJoiner::Add(const raft::FrameReader:
   const bool is_call = kind == PeerFrame::kCall || kind == PeerFrame::kCallReply;
   const bool is_reply = IsReply(kind);
   const bool may_drop = is_call || is_reply || kind == PeerFrame::kPublish;
-  if (may_drop && payload_.size() > UnaskedBytesOf(kind, memory) &&
-      base::Reservation(memory, is_reply ? base::MemoryUse::kReplica : base::MemoryUse::kWrite)
-              .GrowOrWait(SpareBytesFor(kind, payload_.size(), memory)) != base::Grant::kYes) {
+  const base::Grant grant = may_drop ? AskToJoin(kind, payload_.size(), memory) : base::Grant::kYes;
+  if (grant != base::Grant::kYes) {
     std::string_view rest = payload_;
     if (CallHeader header; is_call) (void)TakeCallHeader(rest, header);
     payload_.substr(0, payload_.size() - rest.size()).swap(payload_);
+    if (kind == PeerFrame::kCall && grant == base::Grant::kNever) payload_ += kHopelessCall;
     drops_ = true;
   }
   if (const size_t size = payload_.size() + part.payload.size();

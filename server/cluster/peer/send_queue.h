@@ -69,6 +69,9 @@ class SendQueue {
 // The size up to which a received frame asks for no memory.
 size_t UnaskedBytesOf(PeerFrame kind, base::BudgetRef memory);
 
+// Stands behind the header of a dropped call that will never fit.
+inline constexpr std::string_view kHopelessCall = "\xff";
+
 // Reassembles frames from their parts. Each connection has one.
 class PartJoiner {
  public:
@@ -81,7 +84,7 @@ class PartJoiner {
   std::optional<raft::FrameReader::Frame> Add(const raft::FrameReader::Frame& part,
                                               base::BudgetRef memory);
   // Whether a reply is being joined that has no room yet for `more_bytes` and a copy, and so
-  // may be lost. A cache makes room while it is asked.
+  // may be lost. New requests wait while it is asked.
   bool AwaitsMemory(size_t more_bytes, base::BudgetRef memory) const;
   std::string& joined() { return joined_; }  // The payload of the frame that Add has returned.
   void Release() { std::string().swap(joined_); }  // Frees it.

@@ -19,7 +19,6 @@ constexpr uint32_t kRoundWork = 500'000;  // Of one step in each partition toget
 constexpr uint32_t kStepWorkMin = 100'000;
 constexpr int64_t kMemoryPollMs = 20;
 constexpr int64_t kStepRetryMs = 100;
-constexpr int64_t kEvictsAfterMs = 1000;  // The end of other queries often frees enough.
 constexpr int64_t kMemoryWaitMsMax = 20'000;
 
 void AddCounts(const queries::TextCounts& part, queries::TextCounts& sum) {
@@ -63,7 +62,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
     request.bound.clear();
     counts_ = {};
     gathering_.receiver->Restart();
-    const base::Grant grant = memory().Restart(/*may_evict=*/waited_ms_ >= kEvictsAfterMs);
+    const base::Grant grant = memory().Restart();
     if (grant == base::Grant::kNever) waited_ms_ = kMemoryWaitMsMax;
     if (grant != base::Grant::kYes) return {};
     const size_t bytes = base::EncodeFields(request).size() * map().partitions();

@@ -121,7 +121,7 @@ bool LogResults(PartitionState& state, int database, std::span<const std::string
   });
   // Half of the entry stays free, since the later effects of a transaction were promised room.
   if (bytes > entry.BytesLeft() / 2 ||
-      !base::MayAllocate(state.options().memory, base::MemoryUse::kWrite,
+      !base::MayAllocate(state.options().memory, base::MemoryUse::kWork,
                          bytes + entry.MemoryFor(bytes)))
     return false;
   for (const KeyEffects& result : results) result.AddTo(entry);

@@ -41,7 +41,7 @@ inline constexpr std::string_view kSlowDiskError =
 inline constexpr std::string_view kAttemptsFailedError =
     "TRYAGAIN The command was not executed: its locks were lost again and again";
 inline constexpr std::string_view kNoMemoryForTransactionError =
-    "OOM the server lacks the memory for so large a transaction";
+    "OOM the server lacks the memory for so large a transaction: split it, or raise maxmemory-work";
 inline constexpr std::string_view kTooLargeToSpanError =
     "ERR The command would move more than 60 MiB from or to one partition: give its keys one hash "
     "tag";

@@ -204,7 +204,7 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
   size_t fetched_bytes = 0;
   storage::Status status;
   const KeyUse use{*request.command, request.args, request.database, nullptr, ExpiryMs(state_)};
-  // Loading one by one would evict for a command that can never fit.
+  // Loading one by one would displace values for a command that can never fit.
   if (!HasOneKey(use.command) &&
       !base::MayAllocate(memory, base::MemoryUse::kWork, BytesToExpand(state_.keyspace(), use)))
     return std::string(commands::kNoMemoryForCommand);

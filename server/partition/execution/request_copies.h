@@ -16,6 +16,6 @@ constexpr size_t RequestCopies(bool clustered, size_t shards) {
 inline constexpr size_t kCallOverheadBytes = 1 << 10;
 
 inline constexpr std::string_view kNoMemoryForRequestError =
-    "OOM The server lacks the memory for so large a request";
+    "OOM The server lacks the memory for so large a request: split it, or raise maxmemory-work";
 
 }  // namespace server

@@ -1,8 +1,11 @@
 #include "server/partition/participant/locked_access.h"
 
 #include <algorithm>
+#include <array>
 #include <cassert>
 #include <cstdint>
+#include <deque>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <unordered_set>
@@ -20,8 +23,7 @@
 #include "server/partition/execution/command_batch.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/key_prefetcher.h"
-#include "server/partition/execution/split_move.h"
-#include "server/partition/participant/taken_values.h"
+#include "server/partition/participant/dry_run.h"
 #include "server/partition/participant/trial_runner.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/value_codec.h"
@@ -31,9 +33,6 @@ namespace {
 
 // A reply is built, encoded, and then sent or decoded.
 constexpr size_t kStepReplyCopies = 3;
-
-constexpr std::string_view kNoMemoryToReplyError =
-    "ERR The command was executed, but its reply is too large for the server's memory";
 
 // A listed collection that is cold. It has no fields that could expire and change its size.
 constexpr uint64_t kUnknownSize = UINT64_MAX;
@@ -138,118 +137,78 @@ class Prober {
  public:
   Prober(Partition& partition, int64_t now_ms) : partition_(partition), now_ms_(now_ms) {}
 
+  std::vector<std::string> Run(const LockRequest& request) {
+    const std::vector<size_t> sizes = ReplySizes(request);
+    auto size = sizes.begin();
+    std::vector<std::string> replies;
+    replies.reserve(request.probes.size());
+    for (const StoredCommand& probe : request.probes) {
+      std::string& reply = replies.emplace_back();
+      if (probe.row() == &commands::kReplySize) {
+        resp::Writer(reply, 2).Integer(static_cast<int64_t>(*size++));
+      } else {
+        Answer(probe, reply);
+      }
+    }
+    return replies;
+  }
+  bool lacks_memory() const { return lacks_memory_; }  // A reply is incomplete then.
+
+ private:
   // See LockRequest::reply_bytes_max.
-  std::string Run(const StoredCommand& probe, size_t reply_bytes_max) {
+  std::vector<size_t> ReplySizes(const LockRequest& request) {
+    std::deque<std::vector<std::string_view>> args;
+    std::vector<KeyUse> uses;
+    for (const StoredCommand& probe : request.probes) {
+      if (probe.row() != &commands::kReplySize) continue;
+      const auto rest =
+          std::span<const std::string_view>(args.emplace_back(probe.views())).subspan(1);
+      const Command* command = CommandOf(rest);
+      uses.push_back({command != nullptr ? *command : commands::kReplySize, rest, probe.database});
+    }
+    const size_t bytes_max = std::max<size_t>(kCombinedReplyBytesMax, request.reply_bytes_max);
+    std::vector<size_t> sizes;
+    for (const ReplySize& size :
+         MeasureReplies(partition_, uses, {.now_ms = now_ms_, .bytes_max = bytes_max})) {
+      // A combined transaction that lacks memory takes fewer commands, instead of waiting.
+      const bool must_shrink = size.lacks_memory && request.reply_bytes_max == 0;
+      sizes.push_back(must_shrink ? kCombinedReplyBytesMax + 1 : size.bytes);
+    }
+    return sizes;
+  }
+
+  void Answer(const StoredCommand& probe, std::string& reply) {
     args_.assign(probe.args.begin(), probe.args.end());
     const Command* row = probe.row();
-    const std::span<const std::string_view> rest = std::span(args_).subspan(1);
-    std::string reply;
-    resp::Writer writer(reply, 2);
-    if (row == &commands::kReplySize) {
-      const bool has_stopped = reply_bytes_ > std::max(kCombinedReplyBytesMax, reply_bytes_max);
-      size_t bytes = has_stopped ? 0 : ReplyBytes(rest, probe.database);
-      // A combined transaction that lacks memory takes fewer commands, instead of waiting.
-      if (!has_stopped && wanted_bytes_ != 0 && reply_bytes_max == 0)
-        bytes = kCombinedReplyBytesMax + 1;
-      reply_bytes_ += bytes;
-      writer.Integer(static_cast<int64_t>(bytes));
-    } else if (row == &commands::kAwaitedKeys) {
-      writer.Simple(IsAwaited(rest, probe.database) ? "yes" : "no");
+    if (row == &commands::kAwaitedKeys) {
+      const bool is_awaited = IsAwaited(std::span(args_).subspan(1), probe.database);
+      resp::Writer(reply, 2).Simple(is_awaited ? "yes" : "no");
     } else if (row->verb() == Verb::kScanKeys || row->verb() == Verb::kListKeys) {
       lacks_memory_ = lacks_memory_ || !ReadPage(*row, probe.database, reply);
     } else {
-      Read(*row, args_, probe.database, reply, base::kUnlimitedMemory);
+      Read(*row, probe.database, reply, base::kUnlimitedMemory);
     }
-    return reply;
-  }
-  bool lacks_memory() const { return lacks_memory_; }  // A reply is incomplete then.
-  size_t long_element_bytes() const { return taken_.long_element_bytes(); }
-
-  // Estimates the memory for the command's cold values and its reply.
-  size_t MemoryFor(const StoredCommand& command, bool has_reply) {
-    const Command& row = *command.row();
-    storage::Keyspace& keyspace = partition_.keyspace();
-    has_reply = has_reply && (row.Has(kRead | kReturnsValues) || IsPop(row));
-    const bool may_copy = row.Has(kWrite) && !row.Has(kEachKey) && !HasOneKey(row) &&
-                          !MovesElement(row) && !IsPop(row);
-    if (!has_reply && !may_copy && !keyspace.has_values_to_load()) return 0;
-    args_.assign(command.args.begin(), command.args.end());
-    size_t cold_bytes = 0;
-    bool is_cold = false;
-    ForEachValueToLoad(keyspace, {row, args_, command.database},
-                       [&](const storage::ItemHead& item) {
-                         is_cold = true;
-                         if (cold_.insert(&item).second) cold_bytes += item.full_bytes();
-                       });
-    size_t key_bytes = 0;
-    size_t copied_bytes = 0;
-    (void)ForEachKey(row, args_, [&](std::string_view key) {
-      const storage::ItemHead* item = keyspace.database(command.database).Find(keyspace.Hash(key));
-      if (item != nullptr) key_bytes += item->full_bytes();
-      if (const auto copied = copied_.find(key); copied != copied_.end())
-        copied_bytes = std::max(copied_bytes, copied->second);
-    });
-    key_bytes = std::max(key_bytes, copied_bytes);
-    if (may_copy)
-      (void)ForEachKey(row, args_, [&](std::string_view key) { copied_[key] = key_bytes; });
-    if (!has_reply) return cold_bytes;
-    // This read cannot be tried out. A guess must not refuse what may be a short range of a huge
-    // key.
-    if (const base::BudgetRef budget = partition_.options().memory;
-        copied_bytes != 0 && budget.may_refuse() && !row.Has(kFast))
-      return cold_bytes + kStepReplyCopies * std::min(key_bytes, budget.limit_bytes() / 10);
-    constexpr size_t kSmallKeyBytes = 4 << 10;
-    // Many commands on one cold value probably each read a part of it.
-    if (is_cold && cold_bytes == 0) return 0;
-    if (is_cold || (row.Has(kFast) && key_bytes <= kSmallKeyBytes))
-      return cold_bytes + kStepReplyCopies * key_bytes;
-    const size_t reply_bytes = ReplyBytes(args_, command.database);
-    return wanted_bytes_ != 0 ? 2 * wanted_bytes_ : kStepReplyCopies * reply_bytes;
   }
 
- private:
   // Returns false if the reply has outgrown `memory`.
-  bool Read(const Command& command, std::span<const std::string_view> args, int database,
-            std::string& reply, base::BudgetRef memory) {
+  bool Read(const Command& command, int database, std::string& reply, base::BudgetRef memory) {
     const Call::Environment environment{.random = &partition_.state().random_state(),
                                         .memory = memory};
     resp::Writer writer(reply, 2);
-    Call call(args, writer, environment,
+    Call call(args_, writer, environment,
               {.keyspace = partition_.keyspace(), .now_ms = now_ms_, .database = database});
     writer.BeginReply(memory);
     command.handler(call);
-    wanted_bytes_ = writer.wanted_bytes();
     return !writer.overflowed();
   }
 
   // The client chooses the size of a page. The coordinator has checked the arguments.
   bool ReadPage(const Command& scan, int database, std::string& reply) {
     base::BudgetRef memory = partition_.options().memory;
-    const bool is_whole = Read(scan, args_, database, reply, memory) && !resp::IsError(reply);
+    const bool is_whole = Read(scan, database, reply, memory) && !resp::IsError(reply);
     page_bytes_ += reply.size();
     return is_whole && page_bytes_ <= kExtendedBytesMax &&
            base::MayAllocate(memory, base::MemoryUse::kWork, kStepReplyCopies * page_bytes_);
-  }
-
-  size_t ReplyBytes(std::span<const std::string_view> args, int database) {
-    wanted_bytes_ = 0;
-    const Command* command = CommandOf(args);
-    if (command == nullptr || !ArityFits(*command, args.size()) || UsesUnnamedKeys(*command, args))
-      return 0;
-    if (!MayBatch(*command) && !IsPop(*command)) return 0;
-    if (!command->Has(kWrite)) {
-      discarded_.clear();
-      const bool fits = Read(*command, args, database, discarded_, partition_.options().memory);
-      return fits ? discarded_.size() : wanted_bytes_;
-    }
-    const storage::Keyspace& keyspace = partition_.keyspace();
-    size_t bytes = 0;
-    (void)ForEachKey(*command, args, [&](std::string_view key) {
-      const storage::ItemHead* item = keyspace.database(database).Find(keyspace.Hash(key));
-      if (item == nullptr || (item->expires() && item->expire_at_ms() <= now_ms_)) return;
-      bytes += taken_.Add(*command, args, *item);
-    });
-    return bytes;
   }
 
   bool IsAwaited(std::span<const std::string_view> keys, int database) const {
@@ -262,16 +221,87 @@ class Prober {
   Partition& partition_;
   const int64_t now_ms_;
   std::vector<std::string_view> args_;
-  std::string discarded_;
-  std::map<std::string_view, size_t>
-      copied_;  // What earlier commands such as RENAME may put there.
-  std::unordered_set<const storage::ItemHead*> cold_;
-  TakenValues taken_;
-  size_t reply_bytes_ = 0;
   size_t page_bytes_ = 0;
-  size_t wanted_bytes_ = 0;  // Of the last read, if its reply has overflowed.
   bool lacks_memory_ = false;
 };
+
+bool ReturnsValues(const KeyUse& use) {
+  return use.command.Has(kWrite) ? WriteReturnsValues(use.command, use.args)
+                                 : use.command.Has(kRead);
+}
+
+size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work) {
+  if (!keyspace.has_values_to_load()) return 0;
+  size_t bytes = 0;
+  std::unordered_set<const storage::ItemHead*> seen;
+  for (const auto* list : {&work.commands, &work.effects}) {
+    for (const StoredCommand& command : *list) {
+      ForEachValueToLoad(keyspace, {*command.row(), command.views(), command.database},
+                         [&](const storage::ItemHead& item) {
+                           if (seen.insert(&item).second) bytes += item.full_bytes();
+                         });
+    }
+  }
+  return bytes;
+}
+
+// Finds the replies that need a dry run. A fast command on keys that stay small does not.
+class ReplyBounds {
+ public:
+  explicit ReplyBounds(const storage::Keyspace& keyspace) : keyspace_(keyspace) {}
+
+  // Call it for each command in turn. Returns nullopt if the reply may be large.
+  std::optional<size_t> Add(const KeyUse& use) {
+    constexpr size_t kSmallKeyBytes = 4 << 10;
+    const Command& row = use.command;
+    const bool returns_values = ReturnsValues(use);
+    const bool is_bounded = !has_unknown_growth_ && row.Has(kFast | kBlindWrite);
+    size_t bytes = returns_values && is_bounded ? BytesOfKeys(keyspace_, use) : 0;
+    size_t written_bytes = 0;
+    if (row.Has(kWrite)) {
+      for (const std::string_view arg : use.args) written_bytes += LoggedBytes(arg);
+      has_unknown_growth_ |=
+          !row.Has(kEachKey | kBlindWrite) && !(row.Has(kFast) && HasOneKey(row));
+    }
+    (void)ForEachKey(row, use.args, [&](std::string_view key) {
+      size_t& grown = grown_bytes_[std::hash<std::string_view>()(key) % grown_bytes_.size()];
+      bytes += std::exchange(grown, grown + written_bytes);
+    });
+    if (!returns_values) return 0;
+    return is_bounded && bytes <= kSmallKeyBytes ? std::optional(bytes) : std::nullopt;
+  }
+
+ private:
+  const storage::Keyspace& keyspace_;
+  std::array<size_t, 256> grown_bytes_{};  // What earlier commands have written, by key hash.
+  bool has_unknown_growth_ = false;
+};
+
+size_t MemoryToReply(Partition& partition, const LockHolder& holder, const Work& work) {
+  ReplyBounds bounds(partition.keyspace());
+  size_t tried_count = 0;
+  size_t bytes = 0;  // Of the replies behind those.
+  std::vector<std::string_view> args;
+  for (size_t i = 0; i < work.commands.size(); ++i) {
+    const StoredCommand& each = work.commands[i];
+    args.assign(each.args.begin(), each.args.end());
+    const std::optional<size_t> bound = bounds.Add({*each.row(), args, each.database});
+    bytes = bound ? bytes + *bound : 0;
+    if (!bound) tried_count = i + 1;
+  }
+
+  std::vector<std::vector<std::string_view>> tried_args;
+  tried_args.reserve(tried_count);
+  std::vector<KeyUse> tried;
+  for (const StoredCommand& each : std::span(work.commands).first(tried_count))
+    tried.push_back({*each.row(), tried_args.emplace_back(each.views()), each.database});
+  const std::vector<ReplySize> sizes = MeasureReplies(
+      partition, tried, {.now_ms = holder.locked_ms, .resp_version = work.resp_version});
+  for (size_t i = 0; i < sizes.size(); ++i) {
+    if (sizes[i].lacks_memory || ReturnsValues(tried[i])) bytes += sizes[i].bytes;
+  }
+  return kStepReplyCopies * bytes;
+}
 
 void Prefetch(std::span<const StoredCommand> next, storage::Keyspace& keyspace) {
   KeyPrefetcher prefetcher(keyspace);
@@ -317,10 +347,7 @@ bool OnlyRepliesOk(const Work& work) {
 StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest& request,
                      StepReply reply) {
   Prober prober(partition, holder.locked_ms);
-  for (const StoredCommand& probe : request.probes)
-    reply.replies.push_back(prober.Run(probe, request.reply_bytes_max));
-  if (const size_t bytes = prober.long_element_bytes(); bytes != 0)  // See kReplySize.
-    resp::Writer(reply.replies.emplace_back(), 2).Integer(static_cast<int64_t>(bytes));
+  reply.replies = prober.Run(request);
 
   const Call::Environment environment{.memory = partition.options().memory};
   std::string unused;
@@ -360,17 +387,12 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
   reply = {};
   copier.ReleaseMemory();
   return {.status = StepReply::Status::kFailed,
-          .error = resp::LackError(environment.memory.PlanRetry(copier.needed_bytes(), 0))};
+          .error = resp::LackError(
+              environment.memory.PlanRetry({.needed_bytes = copier.needed_bytes()}))};
 }
 
 size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work) {
-  Prober prober(partition, holder.locked_ms);
-  size_t bytes = 0;
-  for (const StoredCommand& command : work.commands)
-    bytes += prober.MemoryFor(command, /*has_reply=*/true);
-  for (const StoredCommand& effect : work.effects)
-    bytes += prober.MemoryFor(effect, /*has_reply=*/false);
-  return bytes;
+  return BytesToLoad(partition.keyspace(), work) + MemoryToReply(partition, holder, work);
 }
 
 // Admission has left room for a whole transaction in the entry, and Participant has checked the
@@ -381,11 +403,8 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
   std::vector<std::string> replies;
   replies.reserve(work.commands.size());
   std::vector<std::string_view> args;
-  size_t reply_bytes = 0;
-  // More than the estimate, which lacks the headers of RESP3.
+  // More than was measured: a command may draw its elements at random.
   const size_t granted_bytes = work.writes() ? reserved_bytes / (kStepReplyCopies - 1) : 0;
-  // The work is decided, so only the end of the process is worse than a lost reply.
-  base::Reservation memory(partition.options().memory, base::MemoryUse::kReplica);
   // A key that was live when it was locked stays live for the whole transaction.
   partition.state().RunAsOf(holder.locked_ms, [&] {
     for (const StoredCommand& command : work.commands) {
@@ -403,11 +422,6 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       // The client of such work may have been told OK already.
       assert(reply == "+OK\r\n" || !RepliesOk(*request.command, args) || !OnlyRepliesOk(work));
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);
-      const size_t total = reply_bytes + reply.size();
-      if (reply.size() > kNoMemoryToReplyError.size() &&
-          !memory.Cover((kStepReplyCopies - 1) * total))  // The first copy exists.
-        reply = commands::ErrorReply(kNoMemoryToReplyError);
-      reply_bytes += reply.size();
     }
   });
   Track(partition, holder, work, /*outdated=*/true);

@@ -42,9 +42,8 @@ size_t PlanRoom(Partition& partition, RefusedWork& refused, size_t bytes) {
   const uint64_t now_ms = partition.state().monotonic_ms();
   if (now_ms - std::exchange(refused.last_ms, now_ms) > kGapMsMax) refused.first_ms = now_ms;
   const size_t steps = (now_ms - refused.first_ms) / kStepMs;
-  const size_t elsewhere = std::min(steps * bytes, budget.limit_bytes() / 5);
-  const size_t wanted = elsewhere != 0 ? budget.PlanRetry(bytes, elsewhere) : 0;
-  return wanted != 0 ? wanted : budget.PlanRetry(bytes, /*kept_bytes=*/0);
+  const size_t wanted = budget.PlanRetry({.needed_bytes = bytes, .kept_bytes = steps * bytes});
+  return wanted != 0 ? wanted : budget.PlanRetry({.needed_bytes = bytes});
 }
 
 // Work is refused before the decision or never, because the other partitions run their shares.
@@ -67,7 +66,7 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   const size_t run_bytes = MemoryToRun(partition, holder, work);
   const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
   if (bytes <= base::kUnreservedBytes) return {};
-  holder.work_memory = base::Reservation(budget, base::MemoryUse::kWrite);
+  holder.work_memory = base::Reservation(budget, base::MemoryUse::kWork);
   if (!holder.work_memory.Grow(bytes)) return resp::LackError(PlanRoom(partition, refused, bytes));
   refused = {};
   holder.work_memory.ShrinkTo(run_bytes);

@@ -17,7 +17,7 @@ std::string_view StagingArea::Add(const StagedPiece& piece) {
   // The first piece asks for the whole value, so that a value that cannot fit is refused before it
   // has been sent.
   const uint64_t needed = begins ? piece.memory_bytes : piece.bytes.size();
-  if (needed > room || !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWrite,
+  if (needed > room || !base::MayAllocate(partition_.options().memory, base::MemoryUse::kWork,
                                           needed + value.BytesToEndRecord()))
     return "OOM The destination's nodes lack the memory for a second copy of this value";
   if (begins && piece.size <= UINT32_MAX) value.Begin(piece.size);

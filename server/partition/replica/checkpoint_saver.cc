@@ -171,7 +171,7 @@ void CheckpointSaver::SetPreserved(size_t bytes) {
   const bool was_behind = is_behind();
   pace_ = Pace::kUsual;
   if (bytes > kNegligibleBytes && total > kHurriedBytes &&
-      !base::MayAllocate(state_.options().memory, base::MemoryUse::kData, total))
+      !base::MayAllocate(state_.options().memory, base::MemoryUse::kWork, total))
     pace_ = total > kBehindBytes ? Pace::kBehind : Pace::kHurried;
   if (limits_ != nullptr && was_behind != is_behind())
     limits_->checkpoints_behind += was_behind ? -1 : 1;

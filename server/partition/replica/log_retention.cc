@@ -62,7 +62,7 @@ void LogWindow::Trim(raft::Replica& replica, std::optional<raft::Index> held, ui
   Needs needs = NeedsOfFollowers(core);
   needs.follower = std::min(needs.follower, held.value_or(raft::kIndexMax));
   if (logged_) replica.ReleasePostponed();
-  // In a nearly full process, entries would take their memory from the keys. Keep only a few of
+  // In a nearly full process, entries would take their memory from the pool. Keep only a few of
   // those that can be read back from disk.
   if (logged_ && account_.is_tight()) replica.ReleaseToDisk(account_.share() / 4);
   if (logged_ || (core.role() == raft::Role::kLeader && !replica.rebuilding())) {

@@ -15,11 +15,12 @@ LogBudget::Account::~Account() {
 
 size_t LogBudget::Account::Allowance(Use use) const {
   if (budget_ == nullptr) return SIZE_MAX;
+  if (use == Use::kReserve && budget_->is_awaited_) return 0;
   size_t others = 0;
   for (size_t i = 0; i <= static_cast<size_t>(use); ++i) others += budget_->borrowed_[i];
   if (use_ <= use) others -= borrowed_;
-  const size_t pool = budget_->pool();
-  return share() + pool - std::min(pool, others);
+  const size_t common = budget_->common();
+  return share() + common - std::min(common, others);
 }
 
 void LogBudget::Account::Set(Use use, size_t bytes) {

@@ -19,8 +19,8 @@ inline constexpr uint64_t kNodeLeaseMs = 2000;
 
 // The memory that all replicas of a node may use for log entries (docs/internals/memory.md).
 //
-// A quarter of it is divided evenly, so that no replica can starve another. The rest is a pool that
-// replicas borrow from. A more urgent use may borrow what a less urgent one holds; the other
+// A quarter of it is divided evenly, so that no replica can starve another. The rest is common,
+// and replicas borrow from it. A more urgent use may borrow what a less urgent one holds; the other
 // replica then finds its allowance reduced, and releases entries.
 //
 // It is thread-safe. A replica within its share writes to no shared memory.
@@ -59,18 +59,21 @@ class LogBudget {
 
   void set_bytes(size_t bytes) { bytes_ = bytes; }
   size_t bytes() const { return bytes_; }
-  // The process is nearly full, so further entries would take their memory from the keys.
+  // The process is nearly full, so further entries would take their memory from the pool.
   void set_tight(bool is_tight) { is_tight_ = is_tight; }
+  // Work waits for memory, so no entry stays for a follower that does not answer.
+  void set_awaited(bool is_awaited) { is_awaited_ = is_awaited; }
   size_t replicas() const { return replicas_; }
-  // Whether entries that cannot be released fill the pool. Clients must then slow down.
-  bool exhausted() const { return borrowed_[0] > pool(); }
+  // Whether entries that cannot be released fill the common part. Clients must then slow down.
+  bool exhausted() const { return borrowed_[0] > common(); }
 
  private:
   size_t share() const { return bytes_ / 4 / replicas_; }
-  size_t pool() const { return bytes_ - bytes_ / 4; }
+  size_t common() const { return bytes_ - bytes_ / 4; }
 
   std::atomic<size_t> bytes_;
   std::atomic<bool> is_tight_ = false;
+  std::atomic<bool> is_awaited_ = false;
   std::atomic<size_t> replicas_ = 0;
   std::array<std::atomic<size_t>, 3> borrowed_{};  // By Use.
 };

@@ -53,8 +53,8 @@ std::vector<Setting> StorageRows() {
        "disk triggers one too."},
       {"wal-memory-size", When::kAnyTime, "0", MemoryKind{&Settings::wal_memory_size, 0, INT64_MAX},
        "Memory for log entries, over all partitions and besides `maxmemory`. 0 means an eighth of "
-       "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`, but at most an eighth of "
-       "`maxmemory-process`."},
+       "`maxmemory`, from 32mb to 1gb, or 256mb without `maxmemory`, but at most half of "
+       "`maxmemory-work`."},
       {"dbfilename", When::kAtStartHere, "dump.rdb", TextKind{&Settings::dbfilename},
        "The RDB file. Its name also separates servers that share a `dir`: with another than "
        "the default, data is in `<dir>/<name>.d`. With a new name, the server starts from that "
@@ -102,8 +102,12 @@ std::vector<Setting> MemoryRows() {
        "Searches for expired keys per second, clamped to between 1 and 500."},
       {"maxmemory-process", When::kShared, "0", MaxmemoryProcessValue(),
        "Resident memory of the whole process, as a size or a percentage of the container's or "
-       "machine's memory. Keys get what is left, under `maxmemory-policy`. 0 means 90 to 95 % of a "
-       "container, and no limit outside one."},
+       "machine's memory. Keys get what the program and `maxmemory-work` leave. 0 means 90 to 95 % "
+       "of a container, and no limit outside one."},
+      {"maxmemory-work", When::kShared, "0", MaxmemoryWorkValue(),
+       "The part of `maxmemory-process` that keys leave to requests, replies and scripts, as a "
+       "size or a percentage, and at most half. 0 means a sixth up to 80 MiB, or a sixteenth if "
+       "that is more."},
       {"compression", When::kShared, "no", BoolKind{&Settings::compression},
        "Compress values in memory while they are not in use. It costs CPU, and text then takes "
        "about a third of the memory."},

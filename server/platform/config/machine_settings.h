@@ -6,13 +6,19 @@
 
 namespace server {
 
-inline constexpr std::string_view kSettingsOfMachines[] = {
-    "maxmemory",         "maxmemory-process",
-    "maxmemory-clients", "maxclients",
-    "repl-backlog-size", "tiering",
-    "tiering-max-disk",  "tiering-max-write-rate",
-    "appendfsync",       "save",
-    "rdb-save",          "stop-writes-on-bgsave-error"};
+inline constexpr std::string_view kSettingsOfMachines[] = {"maxmemory",
+                                                           "maxmemory-process",
+                                                           "maxmemory-work",
+                                                           "maxmemory-clients",
+                                                           "maxclients",
+                                                           "repl-backlog-size",
+                                                           "tiering",
+                                                           "tiering-max-disk",
+                                                           "tiering-max-write-rate",
+                                                           "appendfsync",
+                                                           "save",
+                                                           "rdb-save",
+                                                           "stop-writes-on-bgsave-error"};
 
 inline bool DescribesMachine(std::string_view setting) {
   return std::ranges::count(kSettingsOfMachines, setting) > 0;

@@ -207,6 +207,10 @@ SpecialKind MaxmemoryProcessValue() {
   return {ParseSizeOrShare<&Settings::maxmemory_process, 48>,
           FormatSizeOrShare<&Settings::maxmemory_process>, nullptr};
 }
+SpecialKind MaxmemoryWorkValue() {
+  return {ParseSizeOrShare<&Settings::maxmemory_work, 8>,
+          FormatSizeOrShare<&Settings::maxmemory_work>, nullptr};
+}
 SpecialKind RenamedCommandsValue() {
   // Renames accumulate over all sources, so the command line cannot re-enable a disabled command.
   return {ParseRenamedCommand, FormatRenamedCommands, nullptr};

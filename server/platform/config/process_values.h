@@ -18,7 +18,8 @@ EnumKind OomScoreAdjValue();           // oom-score-adj no|yes|relative|absolute
 SpecialKind OomScoreAdjValuesValue();  // oom-score-adj-values 0 200 800
 SpecialKind SourceAddressValue();      // bind-source-addr, an IP address
 SpecialKind MaxmemoryClientsValue();   // maxmemory-clients 1gb, or 5%
-SpecialKind MaxmemoryProcessValue();   // maxmemory-process 1gb, or 85%
+SpecialKind MaxmemoryProcessValue();   // maxmemory-process 1gb, or 90%
+SpecialKind MaxmemoryWorkValue();      // maxmemory-work 200mb, or 20%
 SpecialKind RenamedCommandsValue();    // rename-command config "", once for each command
 
 }  // namespace server

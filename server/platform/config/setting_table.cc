@@ -59,7 +59,7 @@ bool IsSharedSetting(std::string_view name) {
 
 std::optional<std::string_view> CacheDefaultOf(const Setting& setting) {
   constexpr std::pair<std::string_view, std::string_view> kCacheDefaults[] = {
-      {"maxmemory-process", "85%"},
+      {"maxmemory-process", "90%"},
       {"maxmemory-policy", "allkeys-lhd"},
       {"activedefrag", "yes"},
       {"active-defrag-ignore-bytes", "2mb"},

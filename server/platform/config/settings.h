@@ -205,6 +205,7 @@ struct Settings {
   int64_t maxmemory_eviction_tenacity = 0;  // 0 to 100: how long commands wait for eviction.
   int64_t lfu_log_factor = 0;
   int64_t lfu_decay_time = 0;     // Minutes; 0: never.
+  int64_t maxmemory_work = 0;     // Like the next, of which it may be a percentage.
   int64_t maxmemory_process = 0;  // Bytes; negative: a percentage of the next; 0: the default.
   int64_t available_memory = 0;   // Of the container or the machine. It is not a setting.
   bool in_container = false;      // Nor is this.

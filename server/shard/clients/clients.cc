@@ -189,7 +189,7 @@ void Clients::OnSecond() {
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
 }
 
-// Granted replies may pass the limit by a little, until keys have been evicted for them.
+// Granted replies may pass the limit by a little, until they have been sent.
 bool Clients::StaysOverLimit() {
   constexpr uint64_t kGraceMs = 2000;
   constexpr uint64_t kShortGraceMs = 100;  // A client that reads frees its memory meanwhile.

@@ -12,7 +12,7 @@ bool MessageBacklog::Admit(uint64_t connection, size_t bytes) {
   constexpr size_t kStepBytesMin = 256 << 10;
   unmeasured_bytes_ += bytes;
   if (unmeasured_bytes_ > kStepBytesMin &&
-      unmeasured_bytes_ * 64 * loop_.state().shards > ReservationLimit(loop_.settings())) {
+      unmeasured_bytes_ * 64 * loop_.state().shards > MemoryPartsOf(loop_.settings()).limit) {
     unmeasured_bytes_ = 0;
     Measure(/*sends=*/true);
   }
@@ -23,7 +23,7 @@ bool MessageBacklog::Admit(uint64_t connection, size_t bytes) {
 
 void MessageBacklog::Measure(bool sends) {
   constexpr int64_t kUnreadMsMax = 2000;  // Then no publisher waits for the client.
-  const uint64_t limit = ReservationLimit(loop_.settings());
+  const uint64_t limit = MemoryPartsOf(loop_.settings()).limit;
   if (limit == 0) return;
   uint64_t clients = 0;
   uint64_t bytes = 0;
@@ -47,8 +47,10 @@ void MessageBacklog::Measure(bool sends) {
   loop_.stats().message_bytes.Set(bytes);
   loop_.stats().awaited_message_bytes.Set(awaited_bytes);
 
-  const uint64_t budget =
-      std::max(limit / 8, ClientBudget(loop_.settings(), MemoryPressure::kNone));
+  // Without maxmemory-process there is no pool, and messages may take an eighth of the machine.
+  const bool has_pool = loop_.settings().process_bytes_max() != 0;
+  const uint64_t share = has_pool ? MemoryPartsOf(loop_.settings()).pool / 2 : limit / 8;
+  const uint64_t budget = std::max(share, ClientBudget(loop_.settings(), MemoryPressure::kNone));
   // The shards with little backlog have not caused the excess.
   const bool is_over = bytes > budget / loop_.state().shards &&
                        loop_.group().Sum(&ShardStats::message_bytes) > budget;
@@ -58,7 +60,7 @@ void MessageBacklog::Measure(bool sends) {
     if (slows != std::exchange(slowed, slows)) count += slows ? 1 : -1;
   };
   const bool slows =
-      awaited_bytes != 0 && loop_.group().Sum(&ShardStats::awaited_message_bytes) > limit / 32;
+      awaited_bytes != 0 && loop_.group().Sum(&ShardStats::awaited_message_bytes) > share / 4;
   NodeCounters& counters = loop_.state().counters;
   announce(slows, slows_publishers_, counters.message_backlogs);
   announce(slows && tracking_bytes > awaited_bytes / 2, slows_writers_,

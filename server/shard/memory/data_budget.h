@@ -12,8 +12,8 @@ namespace server {
 // maxmemory-process leaves. 0 means no limit. Any thread may call it.
 uint64_t DataBudget(const ShardGroup& group, const Settings& settings);
 
-// maxmemory-process, or without it most of the machine.
-uint64_t ReservationLimit(const Settings& settings);
+// Of maxmemory-process. Without that, most of the machine is the limit.
+MemoryParts MemoryPartsOf(const Settings& settings);
 
 size_t LogMemoryOf(const Settings& settings);  // wal-memory-size, or its automatic value.
 

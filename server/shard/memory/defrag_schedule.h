@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "server/platform/config/settings.h"
-#include "server/shard/memory/process_budget.h"
+#include "server/shard/memory/memory_parts.h"
 
 namespace server {
 

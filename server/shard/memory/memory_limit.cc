@@ -28,17 +28,20 @@ bool IsMaxmemory(uint64_t budget, const Settings& settings) {
   return maxmemory != 0 && budget >= maxmemory - maxmemory / 32;
 }
 
-// A node can store its budget, or the room that it has made for large work. That room lowers the
-// budget, so a large write would otherwise be refused because of its own reservation.
-uint64_t StorableOnAllNodes(ShardLoop& loop) {
+// A write that waits for room lowers the budget, and must not be refused because of that.
+uint64_t StorableHere(ShardLoop& loop) {
+  const uint64_t budget = DataBudget(loop.group(), loop.settings());
   const NodeMemory& memory = loop.shared().memory;
-  const uint64_t own = DataBudget(loop.group(), loop.settings());
-  uint64_t least = own == 0 ? UINT64_MAX : std::max(own, memory.work_bytes.load());
+  return budget == memory.data_budget ? std::max(budget, memory.key_part.load()) : budget;
+}
+
+uint64_t StorableOnAllNodes(ShardLoop& loop) {
+  const uint64_t own = StorableHere(loop);
+  uint64_t least = own == 0 ? UINT64_MAX : own;
   const Topology& topology = *loop.state().topology;
   for (const ClusterNode& node : topology.nodes) {
     const auto peer = node.id != topology.self ? loop.shared().memory_board.Peer(node.id) : nullptr;
-    if (peer && peer->budget != 0)
-      least = std::min(least, std::max(peer->budget, peer->work_bytes));
+    if (peer && peer->budget != 0) least = std::min(least, peer->budget);
   }
   return least;
 }
@@ -98,13 +101,12 @@ void MemoryLimit::SetAllowances() {
   exhausted_ = limited_ && IsExhausted();  // The pressure may outlast a removed limit.
   const uint64_t budget =
       state.settings->replicaof ? 0 : DataBudget(loop_.group(), loop_.settings());
-  const bool is_of_process = budget != 0 && budget == loop_.shared().memory.data_budget;
-  const uint64_t lent = is_of_process ? loop_.shared().memory.work_bytes.load() : 0;
+  const uint64_t storable = budget == 0 ? 0 : StorableHere(loop_);
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
     host->keyspace().set_rates(
         TierRatesOf(loop_, *host, UsesPlan() ? budget : FixedLimitOf(*host)));
-    host->partition().eviction().set_budget(std::max(budget, lent));
+    host->partition().eviction().set_budget(storable);
     host->partition().eviction().set_exhausted(exhausted_);
   }
   if (state.clustered()) Report();
@@ -129,16 +131,16 @@ bool MemoryLimit::IsExhausted() const {
   return loop_.shared().memory.pressure == MemoryPressure::kExhausted;
 }
 
-// Takes the figures of the fullest node with a replica. This node's own reservation is more exact,
-// so the bound is for smaller peers. As in Redis, one command may exceed maxmemory.
+// Takes the figures of the fullest node with a replica. As in Redis, one command may exceed
+// maxmemory. A store's command must not take the pool, because nothing would return it.
 uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   const Settings& settings = loop_.settings();
-  if (!loop_.state().clustered() || budget == UINT64_MAX || IsMaxmemory(budget, settings))
-    return UINT64_MAX;
-  if (settings.maxmemory_policy != MaxmemoryPolicy::kNoEviction ||
-      settings.tiering == TieringMode::kYes)
-    return std::max(budget, StorableOnAllNodes(loop_));
-  return free_bytes + budget / 64;
+  if (budget == UINT64_MAX || IsMaxmemory(budget, settings)) return UINT64_MAX;
+  if (settings.maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
+      settings.tiering != TieringMode::kYes)
+    return free_bytes + budget / 64;
+  // This node's own reservation is more exact, so the bound is for smaller peers.
+  return loop_.state().clustered() ? std::max(budget, StorableOnAllNodes(loop_)) : UINT64_MAX;
 }
 
 // For a partition of `bytes`, whose fullest node has that much room within its budget. Any one of

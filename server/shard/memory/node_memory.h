@@ -7,16 +7,17 @@
 
 #include "server/client/shard_stats.h"
 #include "server/platform/io/spare_memory.h"
-#include "server/shard/memory/process_budget.h"
-#include "server/shard/memory/reserved_memory.h"
+#include "server/shard/memory/memory_parts.h"
+#include "server/shard/memory/work_pool.h"
 #include "storage/tier/value_file.h"
 
 namespace server {
 
 // The home shard writes it; see MemoryWatch.
 struct NodeMemory {
-  ReservedMemory reserved{SpareBytesBelow, AreAddressesLimited()};
+  WorkPool pool{SpareBytesBelow, AreAddressesLimited()};
   std::atomic<uint64_t> data_budget = 0;  // What maxmemory-process leaves for keys. 0: no limit.
+  std::atomic<uint64_t> key_part = 0;     // The same while no write waits for room.
   std::atomic<uint64_t> resident_budget = 0;  // Values are dropped above it. It may be lower.
   std::atomic<uint64_t> work_bytes = 0;       // See MemoryShares::work_bytes.
   std::atomic<MemoryPressure> pressure = MemoryPressure::kNone;

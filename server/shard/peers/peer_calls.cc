@@ -12,6 +12,7 @@
 #include "server/call/replies.h"
 #include "server/cluster/forwarding/call_codec.h"
 #include "server/cluster/forwarding/protocol_040.h"
+#include "server/cluster/peer/send_queue.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/request_copies.h"
 #include "server/partition/host/reply_congestion.h"
@@ -60,8 +61,12 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
                          is_of_write ? PeerFrame::kWriteReply : PeerFrame::kCallReply,
                          EncodeOutcome(std::move(outcome)));
   };
-  if (payload.empty())
-    return answer(Outcome::Refused(kNoMemoryForRequestError));  // See PartJoiner.
+  if (payload == kHopelessCall) return answer(OutcomeOfLack(base::Grant::kNever));
+  if (payload.empty()) {  // PartJoiner has dropped it. Its size is unknown, so it awaits the pool.
+    const base::BudgetRef budget = loop_.state().memory;
+    budget.AwaitRoom(base::MemoryUse::kWork, budget.state().pool_bytes / 8 * 7);
+    return answer(OutcomeOfLack(base::Grant::kLater));
+  }
   if (!call) return answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (IsScriptCall(*call)) {
     ReadHeaderOf040(header, *call);
@@ -123,36 +128,43 @@ size_t PeerCalls::RoomOf(const PartitionCall& call) const {
   return may_be_of_040 && call.returns_values() ? kForwardedReplyBytesMax : 0;
 }
 
-// Reserves the copies of a client's large write until it is answered, or answers it. Its sender
-// repeats a throttled call, but holds back the partition's other calls, so the wait is short.
+// Reserves the copies of a client's large write or script until it is answered, or answers it.
 bool PeerCalls::Reserve(Deferred& command) {
-  constexpr uint64_t kWaitMs = 5000;
+  constexpr size_t kExistingCopies = 2;  // The frame and the call.
   const Command& row = *command.command;
-  if (!MayChangeKeys(row) || row.Has(kBlocking) || commands::IsTransactionStep(row) ||
-      &row == &commands::kSlotChunk)
-    return true;
-  auto memory = std::make_shared<base::Reservation>(loop_.state().memory, base::MemoryUse::kWrite);
-  const size_t copies = RequestCopies(/*clustered=*/true, loop_.state().shards) - 2;  // Two exist.
-  const base::Grant grant = memory->GrowOrWait(copies * command.bytes);
-  const uint64_t now_ms = loop_.monotonic_ms();
-  if (grant == base::Grant::kYes) {
+  if ((!MayChangeKeys(row) && !IsScript(row)) || row.Has(kBlocking) ||
+      commands::IsTransactionStep(row) || &row == &commands::kSlotChunk) {
     throttle_until_ms_ = 0;
-    memory->Settle(command.bytes);  // See RequestMemory::BeforeRun.
-    command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
-      answer(std::move(outcome));
-    };
     return true;
   }
+  const base::BudgetRef budget = loop_.state().memory;
+  const base::MemoryUse use = row.Has(kGrows) ? base::MemoryUse::kWrite : base::MemoryUse::kRequest;
+  const size_t all_bytes = RequestCopies(/*clustered=*/true, loop_.state().shards) * command.bytes;
+  const size_t own_bytes = kExistingCopies * command.bytes;
+  auto memory = std::make_shared<base::Reservation>(budget, use);
+  if (!memory->Grow(all_bytes - own_bytes)) {
+    // The existing copies are freed now, and need room again when the call returns.
+    command.answer(OutcomeOfLack(budget.AwaitRoom(use, all_bytes - own_bytes, own_bytes)));
+    return false;
+  }
+  throttle_until_ms_ = 0;
+  memory->Settle(IsScript(row) ? SIZE_MAX : command.bytes);  // See RequestMemory::BeforeRun.
+  command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
+    answer(std::move(outcome));
+  };
+  return true;
+}
+
+// The sender repeats a throttled call, but holds back the partition's other calls, so the wait is
+// short.
+Outcome PeerCalls::OutcomeOfLack(base::Grant grant) {
+  constexpr uint64_t kWaitMs = 5000;
+  const uint64_t now_ms = loop_.monotonic_ms();
   if (throttle_until_ms_ == 0 || now_ms > throttle_until_ms_ + kWaitMs)
     throttle_until_ms_ = now_ms + kWaitMs;
-  const bool waits = grant == base::Grant::kLater && now_ms < throttle_until_ms_;
-  if (waits) {  // The call and its frame are freed now, and need room again when they return.
-    const base::BudgetRef budget = loop_.state().memory;
-    budget.AwaitRoom(std::min((copies + 2) * command.bytes, budget.limit_bytes() / 2));
-  }
-  command.answer(waits ? Outcome::Of(Outcome::Status::kThrottled)
-                       : Outcome::Refused(kNoMemoryForRequestError));
-  return false;
+  const bool waits = grant != base::Grant::kNever && now_ms < throttle_until_ms_;
+  return waits ? Outcome::Of(Outcome::Status::kThrottled)
+               : Outcome::Refused(kNoMemoryForRequestError);
 }
 
 // The call's header | KeyWait::End u8

@@ -41,6 +41,7 @@ class PeerCalls {
  private:
   size_t RoomOf(const PartitionCall& call) const;
   bool Reserve(Deferred& command);
+  Outcome OutcomeOfLack(base::Grant grant);
   bool IsCongested(raft::NodeId to, uint32_t partition) const;
   void AdoptOrigin(raft::NodeId from, PartitionCall& call);
 

@@ -128,8 +128,7 @@ void Coordinator::StartWithMemory(SpanningCall call, uint64_t until_ms) {
   constexpr size_t kUnreservedPlanBytes = 1 << 20;  // A full node must still run deletions.
   const size_t bytes = MemoryToPlan(*call.call);
   if (bytes <= kUnreservedPlanBytes) return Start(std::move(call));
-  const base::Grant grant =
-      base::Reservation(context_.env.workspace.memory, base::MemoryUse::kWrite).GrowOrWait(bytes);
+  const base::Grant grant = context_.env.workspace.memory.AwaitRoom(base::MemoryUse::kWork, bytes);
   if (grant == base::Grant::kLater && context_.env.time.monotonic_ms < until_ms)
     return context_.sender.After(kRoomPollMs, [=, this] { StartWithMemory(call, until_ms); });
   if (grant != base::Grant::kYes)

@@ -15,7 +15,8 @@
 namespace server {
 
 inline constexpr std::string_view kNoMemoryToReadError =
-    "OOM The server lacks the memory to read so much from other partitions";
+    "OOM The server lacks the memory to read so much from other partitions: read less at once, or "
+    "raise maxmemory-work";
 
 class JoinedKeys;
 class KeySampler;

@@ -38,28 +38,11 @@ inline size_t ProbedReplyBytes(const ByPartition<StepReply>& granted) {
   return bytes;
 }
 
-// The same for each partition. It leaves out the long elements that follow the probes' replies in
-// `locks`.
-inline ByPartition<size_t> ReplyBytesByPartition(const ByPartition<StepReply>& granted,
-                                                 const ByPartition<LockRequest>& locks = {}) {
+inline ByPartition<size_t> ReplyBytesByPartition(const ByPartition<StepReply>& granted) {
   ByPartition<size_t> bytes;
   for (const auto& [partition, reply] : granted) {
-    const auto lock = locks.find(partition);
-    const size_t probes = lock != locks.end() ? lock->second.probes.size() : SIZE_MAX;
-    for (size_t i = 0; i < std::min(probes, reply.replies.size()); ++i)
-      bytes[partition] += resp::IntegerOf<size_t>(reply.replies[i]).value_or(0);
-  }
-  return bytes;
-}
-
-// The part of ProbedReplyBytes that the memory for long elements covers. It holds only one.
-inline size_t LongestElementBytes(const ByPartition<LockRequest>& locks,
-                                  const ByPartition<StepReply>& granted) {
-  size_t bytes = 0;
-  for (const auto& [partition, reply] : granted) {
-    const auto lock = locks.find(partition);
-    if (lock != locks.end() && reply.replies.size() > lock->second.probes.size())
-      bytes = std::max(bytes, resp::IntegerOf<size_t>(reply.replies.back()).value_or(0));
+    for (const std::string_view size : reply.replies)
+      bytes[partition] += resp::IntegerOf<size_t>(size).value_or(0);
   }
   return bytes;
 }
@@ -68,7 +51,7 @@ inline size_t LongestElementBytes(const ByPartition<LockRequest>& locks,
 inline std::string RefusalOfReplies(base::BudgetRef memory, size_t reply_bytes) {
   const size_t bytes = kCoordinatorReplyCopies * reply_bytes;
   if (base::MayAllocate(memory, base::MemoryUse::kWork, bytes)) return {};
-  return resp::LackError(memory.PlanRetry(bytes, /*kept_bytes=*/0));
+  return resp::LackError(memory.PlanRetry({.needed_bytes = bytes}));
 }
 
 // Holds the memory for the replies of other nodes, so that no other transaction counts on it. A
@@ -85,7 +68,7 @@ inline std::string ReserveReplies(const CoordinatorEnvironment& env,
   if (needed <= base::kUnreservedBytes) return {};
   memory = base::Reservation(env.workspace.memory, base::MemoryUse::kWork);
   if (memory.Grow(needed)) return {};
-  return resp::LackError(env.workspace.memory.PlanRetry(needed, /*kept_bytes=*/0));
+  return resp::LackError(env.workspace.memory.PlanRetry({.needed_bytes = needed}));
 }
 
 }  // namespace server

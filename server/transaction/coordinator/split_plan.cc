@@ -38,10 +38,9 @@ class SplitPlan final : public Plan {
 
   ByPartition<LockRequest> Begin() override { return locks_; }
   Next OnLocked(ByPartition<StepReply> granted) override {
-    const size_t bytes = ProbedReplyBytes(granted) - LongestElementBytes(locks_, granted);
-    lack_error_ = RefusalOfReplies(env_.workspace.memory, bytes);
+    lack_error_ = RefusalOfReplies(env_.workspace.memory, ProbedReplyBytes(granted));
     if (!lack_error_.empty()) return {.error = lack_error_};
-    return {.work = work_, .reply_bytes = ReplyBytesByPartition(granted, locks_)};
+    return {.work = work_, .reply_bytes = ReplyBytesByPartition(granted)};
   }
 
   void OnCommitted() override {

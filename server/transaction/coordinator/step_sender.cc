@@ -63,7 +63,8 @@ void StepSender::Send(uint32_t partition, const StepRequest& request,
 void StepSender::AfterRoom(size_t bytes, uint64_t until_ms, const std::function<void()>& task) {
   After(kRoomPollMs, [=, this] {
     const base::BudgetRef budget = env_.workspace.memory;
-    if (env_.time.monotonic_ms < until_ms && budget.AwaitRoom(bytes) == base::Grant::kLater)
+    if (env_.time.monotonic_ms < until_ms &&
+        budget.AwaitRoom(base::MemoryUse::kWork, bytes) == base::Grant::kLater)
       return AfterRoom(bytes, until_ms, task);
     task();
   });
@@ -80,8 +81,9 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
     if (round->may_refuse && reply.pieces.empty() &&
         !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork, bytes)) {
       // The replies will be freed, so they count as room that was not enough.
-      const size_t wanted = env_.workspace.memory.PlanRetry(
-          bytes, std::max(bytes, (round->replies.size() + 2) * outcome.reply.size()));
+      const base::BudgetRef budget = env_.workspace.memory;
+      size_t wanted = budget.PlanRetry({.needed_bytes = bytes, .kept_bytes = bytes});
+      if (wanted == 0) wanted = budget.PlanRetry({.needed_bytes = bytes});
       reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
     }
     if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {

@@ -109,9 +109,8 @@ void EffectSplitter::AddValue(const KeyName& name, const Carry* carry) {
                            std::to_string(item->access())});
   }
   // The payload is built, and then copied into the work.
-  lacks_memory_ =
-      lacks_memory_ ||
-      !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWrite, 2 * item->memory_bytes());
+  lacks_memory_ = lacks_memory_ || !base::MayAllocate(env_.workspace.memory, base::MemoryUse::kWork,
+                                                      2 * item->memory_bytes());
   if (lacks_memory_) return;
   const std::string deadline = std::to_string(item->expires() ? item->expire_at_ms() : 0);
   const std::optional<uint32_t> frequency = FrequencyToKeep(keyspace_.access_clock(), *item);

@@ -30,7 +30,7 @@ bool EffectsMayGrow(base::BudgetRef budget, size_t bytes_before, size_t bytes) {
   constexpr size_t kStepBytes = 256 << 10;
   constexpr size_t kCopies = 4;
   return bytes / kStepBytes == bytes_before / kStepBytes ||
-         base::MayAllocate(budget, base::MemoryUse::kWrite, kCopies * bytes);
+         base::MayAllocate(budget, base::MemoryUse::kWork, kCopies * bytes);
 }
 
 }  // namespace

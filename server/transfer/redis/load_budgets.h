@@ -15,7 +15,7 @@ class ForwardingBudget : public base::MemoryBudget {
   void Settle(size_t bytes) override { source_.Settle(bytes); }
   void Return(base::MemoryUse use, size_t bytes) override { source_.Return(use, bytes); }
   size_t SpareForReplicas() override { return source_.SpareForReplicas(); }
-  size_t limit_bytes() const override { return source_.limit_bytes(); }
+  State state() const override { return source_.state(); }
 
  protected:
   base::Grant Ask(const Request& request) { return source_.Take(request); }

@@ -23,7 +23,7 @@ def limit_file_of(node: server.Server) -> pathlib.Path:
 
 
 @contextlib.contextmanager
-def container(node: server.Server, limit_bytes: int, percent: int = 85) -> Iterator[bool]:
+def container(node: server.Server, limit_bytes: int, percent: int = 90) -> Iterator[bool]:
     """Makes the node start within the limit. Yields whether the kernel enforces it.
 
     Otherwise the node gets `percent` of the limit as a setting, and the caller should check its peak.

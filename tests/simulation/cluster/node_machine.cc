@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "server/node/node.h"
-#include "server/shard/memory/reserved_memory.h"
+#include "server/shard/memory/work_pool.h"
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "server/shard/shard_group.h"
@@ -16,8 +16,8 @@ namespace {
 std::string PodOf(Seat seat) { return "node-" + std::to_string(seat - 1); }
 constexpr const char* kService = "nodes.test";
 
-const server::ReservedMemory& BudgetOf(server::Shard& shard) {
-  return shard.group().shared().memory.reserved;
+const server::WorkPool& BudgetOf(server::Shard& shard) {
+  return shard.group().shared().memory.pool;
 }
 
 SettingTexts ClusterSettingsOf(const Plan& plan, Seat seat) {

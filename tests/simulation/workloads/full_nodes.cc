@@ -1,5 +1,6 @@
 // Ordinary work on nodes whose containers are full, mostly of cold values. A transaction or script
-// runs whole or not at all. Without faults, work of up to a tenth of the memory gets no error.
+// runs whole or not at all. Without faults, work of the promised size gets no error, and with
+// tiering work of up to a tenth of the memory.
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -136,7 +137,7 @@ class FullNodeClient {
 
   void Begin(const std::string& name, uint64_t bytes) {
     work_ = name + " of " + std::to_string(bytes) + " bytes";
-    may_fail_ = bytes > ordinary_bytes_max_ || !stage_.plan.faults.empty();
+    may_fail_ = bytes > sure_bytes_max_ || !stage_.plan.faults.empty();
     stage_.Note("full-nodes: " + work_);
     stage_.Count("full-nodes: " + name);
   }
@@ -353,8 +354,12 @@ class FullNodeClient {
   const bool compresses_ = stage_.plan.Has("compression");
   // Such a store cannot make room, so its work must fit beside its pages.
   const bool is_bounded_ = tiering_ != "yes" && !stage_.plan.only_evicts;
-  const uint64_t ordinary_bytes_max_ = kFullContainerBytes / (is_bounded_ ? 40 : 10);
+  const uint64_t ordinary_bytes_max_ = kFullContainerBytes / (is_bounded_ ? 32 : 10);
   const bool has_one_slot_ = random_.Percent(50);
+  // maxmemory_request is a thirty-second of this container. Work across partitions counts twice.
+  const uint64_t promised_bytes_ =
+      kFullContainerBytes / (has_one_slot_ || stage_.plan.partitions == 1 ? 32 : 64);
+  const uint64_t sure_bytes_max_ = tiering_ == "yes" ? ordinary_bytes_max_ : promised_bytes_;
   const uint64_t page_bytes_ = random_.Between(250'000, 500'000) >> random_.Below(4);
   Client client_{stage_};
   Words pages_;

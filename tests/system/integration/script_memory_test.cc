@@ -97,9 +97,10 @@ TEST_CASE("scripts: one that would exhaust the memory fails, and the server goes
     REQUIRE(client.Call({"MULTI"}) == "OK");
     for (int i = 0; i < megabytes; ++i) client.Call({"SET", "count", value});
     CHECK(client.Call({"EXEC"}) ==
-          (megabytes == 100 ? "-EXECABORT Transaction discarded because of: OOM the server lacks "
-                              "the memory for so large a transaction"
-                            : "-EXECABORT Transaction discarded because of previous errors."));
+          (megabytes == 100
+               ? "-EXECABORT Transaction discarded because of: OOM the server lacks "
+                 "the memory for so large a transaction: split it, or raise maxmemory-work"
+               : "-EXECABORT Transaction discarded because of previous errors."));
   }
   CHECK(client.Call({"GET", "count"}) == "1");
 

@@ -53,9 +53,8 @@ class Findings:
 def contained(options: argparse.Namespace, *arguments: str, **shape: Any) -> Iterator[Deployment]:
     """Gives each node a container, and starts none. A failure is raised as a RuntimeError that names the dead nodes."""
     fleet = Deployment(options.program, [*SETTINGS, *arguments, *options.settings], until="created", **shape)
-    percent = 85 if shape.get("profile") == "cache" else 90
     with contextlib.ExitStack() as stack:
-        if not all([stack.enter_context(container(node, options.limit_mb * MB, percent)) for node in fleet.servers]):
+        if not all([stack.enter_context(container(node, options.limit_mb * MB)) for node in fleet.servers]):
             print("No control group is available, so the limit is only a setting.")
         stack.enter_context(fleet)
         try:

@@ -56,14 +56,20 @@ class Nodes:
             self.run([("COPY", source, key) for key in keys[first:first + batch]])
         return keys
 
+    def request_bytes(self) -> int:
+        """The size of a request or reply that succeeds however full the nodes are."""
+        return min(int(node.info("memory")["maxmemory_request"]) for node in self.servers)
+
     def fill(self) -> None:
         for number in range(8):
             self.call("SET", f"page{number}", "p" * 8000, "EX", 86400)
             self.copy(f"page{number}", self.bytes // 8000 // 8, batch=100)
 
     def fill_store(self, tag: str) -> None:
-        reply = self.send([("SET", f"{{{tag}}}page", "p" * 8000)])[0]
-        expect(reply == "OK" or is_refusal(reply), True, f"the store takes a page or is full, but says {reply}")
+        self.call("SET", f"{{{tag}}}page", "p" * 8000)
+        self.refill_store(tag)
+
+    def refill_store(self, tag: str) -> None:
         for first in range(0, self.bytes // 8000, 100):
             self.send([("COPY", f"{{{tag}}}page", f"{{{tag}}}{first + number}") for number in range(100)])
         with resp.Connection(self.servers[-1].port, timeout=self.options.timeout) as client:
@@ -93,7 +99,7 @@ def is_refusal(reply: object) -> bool:
 
 
 def take_a_list(nodes: Nodes) -> None:
-    elements = [b"%01000d" % number for number in range(nodes.bytes // 16 // 1000)]
+    elements = [b"%01000d" % number for number in range(nodes.request_bytes() // 1100)]
     steps: list[Command] = [("LRANGE", "list", 0, -1), ("DEL", "list"), ("INCR", "taken"), ("EXEC",)]
     forms: dict[str, Callable[[], Any]] = {
         "a script": lambda: nodes.call("EVAL", TAKE, 2, "list", "taken"),
@@ -175,7 +181,7 @@ def add_deadlines(nodes: Nodes) -> None:
     """Once first deadlines have taken all room, others can be shortened, and consumers go on."""
     nodes.call("EVAL", "for i = 1, 1000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
     nodes.call("XGROUP", "CREATE", "events", "group", 0)
-    batches = [range(first, first + 500) for first in range(0, nodes.bytes // 1000, 500)]
+    batches = [range(first, first + 500) for first in range(0, int(nodes.servers[-1].info("memory")["maxmemory"]) // 640, 500)]
     for keys in batches:
         nodes.send([("SET", f"key:{key}", "v" * 500) for key in keys])
     nodes.fill_store("events")
@@ -229,8 +235,8 @@ def reply_once(nodes: Nodes) -> None:
     reads = [("MGET", *["value"] * count)]
     replies = nodes.send([("MULTI",), *reads, ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)])[-1]
     expect(is_refusal(replies[2]) and replies[0] == [bytes(MB)] * count, True, "only the second read is refused")
-    nodes.call("SET", "short", bytes(120))  # The queue fits, but not the replies.
-    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 260), ("EXEC",)])[-1]), True,
+    nodes.call("SET", "short", bytes(100))
+    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 200), ("EXEC",)])[-1]), True,
            "a refusal of many short replies")
 
 
@@ -251,30 +257,30 @@ def reply_through_a_follower(nodes: Nodes) -> None:
 
 def queue_many_commands(nodes: Nodes) -> None:
     """Across partitions, the plan of a transaction takes several times as much as its queue."""
-    for count in nodes.bytes // 4000, nodes.bytes // 1300:
+    promised = nodes.request_bytes() // 2 // 320
+    for count in promised, nodes.bytes // 1300:
         nodes.fill()
         replies = nodes.send([("MULTI",), *(("SET", f"key:{key}", count) for key in range(count)), ("EXEC",)])
-        if count == nodes.bytes // 4000 or not any(map(is_refusal, replies)):
+        if count == promised or not any(map(is_refusal, replies)):
             expect(replies[-1], ["OK"] * count, "EXEC")
     nodes.fill()
-    keys = [f"absent:{key}" for key in range(nodes.bytes // 2200)]
+    keys = [f"absent:{key}" for key in range(promised)]
     expect(nodes.call("MGET", *keys), [None] * len(keys), "MGET")
 
 
 def take_across_partitions(nodes: Nodes) -> None:
     """Values that are taken arrive, or else they stay."""
     value = bytes(100_000)
-    nodes.call("SET", "page", bytes(8000))
-    nodes.copy("page", nodes.bytes // 5 // 8000, batch=100)
-    for share in 0.04, 0.12, 0.22:
-        keys = [f"value:{number}" for number in range(int(nodes.bytes * share) // len(value))]
+    for share in 0.5, 3, 6:  # Of the size that always succeeds. Across partitions, a value counts twice.
+        keys = [f"value:{number}" for number in range(int(nodes.request_bytes() * share) // len(value))]
         forms: dict[str, list[Command]] = {
             "GET": [("MULTI",), *(("GET", key) for key in keys), ("DEL", *keys), ("EXEC",)],
             "MGET": [("WATCH", "absent"), ("MULTI",), ("MGET", *keys), ("DEL", *keys), ("EXEC",)],
             "BLMPOP": [("BLMPOP", 1, 4, "a", "b", "c", "list", "LEFT", "COUNT", len(keys))],
         }
         for name, commands in forms.items():
-            nodes.call("DEL", "list", *keys)
+            nodes.call("FLUSHALL")
+            nodes.fill()
             is_pop = name == "BLMPOP"
             for key in keys:
                 nodes.call(*(("RPUSH", "list") if is_pop else ("SET", key)), value)
@@ -283,7 +289,7 @@ def take_across_partitions(nodes: Nodes) -> None:
                 expect(nodes.run(urgent)[1], [b"a", [b"1"]], "a small pop before the large list")
             reply = nodes.send(commands)[-1]
             left = nodes.call("LLEN", "list") if is_pop else nodes.call("EXISTS", *keys)
-            if share > 0.1 and is_refusal(reply):
+            if share > 1 and is_refusal(reply):
                 expect(left, len(keys), f"the values after a refused {name}")
             else:
                 expect(isinstance(reply, list), True, f"{name} of {share} gives {str(reply)[:80]}")
@@ -337,12 +343,31 @@ def take_long_elements(nodes: Nodes, is_list: bool) -> None:
     else:
         expect(isinstance(reply, list), True, f"EXEC gives {str(reply)[:80]}")
         expect([each for each in reply if each != [long]], [], "the errors of EXEC")
-    nodes.fill_store("full")
+    nodes.refill_store("full")
     reply = nodes.run([("MULTI",), ("DEL", "a", "b", "c"), take(keys[0], 2), ("EXEC",)])[-1]
     expect(reply[1], [long], "the only long element of a transaction")
-    nodes.fill_store("full")
+    nodes.refill_store("full")
     replies = nodes.send([take(key, 2) for key in keys[1:]])
     expect([each for each in replies if each != [long]], [], "the errors of a pipeline")
+
+
+def read_what_the_transaction_makes(nodes: Nodes) -> None:
+    """No key is large before the transaction, or not the one that is read. Its replies arrive, or nothing changes."""
+    count, long = nodes.bytes // MB, bytes(MB)
+    nodes.run([("SET", "{r}old", long), ("XADD", "stream", "1-0", "field", long), ("SET", "kept", 1),
+               *(("SET", f"room{number}", long) for number in range(3))])
+    nodes.fill_store("full")
+    nodes.call("DEL", "room0", "room1", "room2")
+    forms: dict[str, list[Command]] = {
+        "RENAME": [("RENAME", "{r}old", "{r}new"), *[("GET", "{r}new")] * count],
+        "RPUSH": [("RPUSH", "list", long), *[("LRANGE", "list", 0, -1)] * count],
+        "APPEND": [*[("APPEND", "text", long[:1000])] * 1000, *[("GET", "text")] * count],
+        "XREAD": [("XREAD", "STREAMS", "stream", 0)] * count,
+    }
+    for name, commands in forms.items():
+        reply = nodes.send([("MULTI",), ("DEL", "a", "b", "c", "kept"), *commands, ("EXEC",)])[-1]
+        expect(is_refusal(reply), True, f"EXEC with {name} gives {str(reply)[:80]}")
+        expect(nodes.run([("EXISTS", "kept", "{r}old"), ("EXISTS", "{r}new", "list", "text")]), [2, 0], f"after {name}")
 
 
 def drain_through_a_follower(nodes: Nodes, size: int) -> None:
@@ -529,12 +554,11 @@ def load_a_larger_file(nodes: Nodes) -> None:
         expect(count // 20 < nodes.call("DBSIZE") < count, True, "a part of the keys is left")
 
 
-def read_during_a_pause(nodes: Nodes) -> None:
-    """Nothing may be evicted meanwhile, so the read waits."""
+def write_after_a_pause(nodes: Nodes) -> None:
+    """Nothing is evicted during the pause. The write then gets more room than the pool has."""
     nodes.fill()
-    size = nodes.bytes // 16
-    replies = nodes.run([("CLIENT", "PAUSE", 3000, "WRITE"), ("EVAL_RO", "return string.rep('x', ARGV[1])", 0, size)])
-    expect(len(replies[1]), size, "the reply")
+    size = nodes.bytes // 4
+    expect(nodes.run([("CLIENT", "PAUSE", 3000, "WRITE"), ("SETRANGE", "large", size - 1, "x")])[1], size, "the length")
 
 
 def write_and_read_in_pipelines(nodes: Nodes) -> None:
@@ -589,7 +613,8 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
     "whole_units": (refuse_whole_units, STORE),
     "single_reply": (reply_once, STORE),
     "forwarded_reply": (reply_through_a_follower, STORE),
-    "take_across": (take_across_partitions, STORE),
+    "take_across": (take_across_partitions, EVICTS_FILLER),
+    "own_writes": (read_what_the_transaction_makes, STORE),
     "list_end": (functools.partial(take_a_large_end, is_list=True), STORE),
     "zset_end": (functools.partial(take_a_large_end, is_list=False), STORE),
     "long_heads": (functools.partial(take_long_elements, is_list=True), STORE),
@@ -603,7 +628,7 @@ CASES: dict[str, tuple[Callable[[Nodes], None], Sequence[str]]] = {
                               (*STORE, "--maxmemory-policy", "allkeys-lru")),
     "larger_file": (load_a_larger_file, (*CACHE, "--rdb-save", "yes")),
     "larger_file_to_tier": (load_a_larger_file, (*CACHE, "--rdb-save", "yes", "--tiering", "yes")),
-    "pause": (read_during_a_pause, CACHE),
+    "pause": (write_after_a_pause, CACHE),
     "pipelines": (write_and_read_in_pipelines, CACHE),
     "many_commands": (queue_many_commands, CACHE),
     "transactions": (queue_large_transactions, CACHE),

@@ -24,7 +24,7 @@ TEST_CASE("profile: a cache has other defaults, and a store keeps the old ones")
   const Config store = ConfigOf({});
   Config cache = ConfigOf({.arguments = {"--profile", "cache"}});
   const std::string_view rows[][3] = {{"profile", "store", "cache"},
-                                      {"maxmemory-process", "0", "85%"},
+                                      {"maxmemory-process", "0", "90%"},
                                       {"maxmemory-policy", "noeviction", "allkeys-lhd"},
                                       {"activedefrag", "no", "yes"},
                                       {"appendonly", "yes", "no"},

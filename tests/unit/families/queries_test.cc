@@ -144,12 +144,12 @@ TEST_CASE("queries: a query that is refused memory waits without holding any") {
   CHECK(first.Hold(QueryMemory::kHits, 8 << 20).has_value());
   CHECK(second.Hold(QueryMemory::kHits, 1 << 20).has_value());
   CHECK_FALSE(second.Hold(QueryMemory::kReply, 2 << 20).has_value());
-  CHECK(second.Restart(true) == base::Grant::kLater);
+  CHECK(second.Restart() == base::Grant::kLater);
   first.Release();
   CHECK(budget.held_bytes == 0);
-  CHECK(second.Restart(true) == base::Grant::kYes);
+  CHECK(second.Restart() == base::Grant::kYes);
   CHECK_FALSE(second.Hold(QueryMemory::kRows, 20 << 20).has_value());
-  CHECK(second.Restart(true) == base::Grant::kNever);
+  CHECK(second.Restart() == base::Grant::kNever);
 }
 
 TEST_CASE("words: text is split at punctuation and folded") {

@@ -177,13 +177,13 @@ TEST_CASE("rdb pieces: values that are decoded ahead leave the memory to earlier
   struct Budget : base::MemoryBudget {
     base::Grant Take(const Request& request) override {
       if (std::this_thread::get_id() == loader) return base::Grant::kYes;
-      if (request.bytes > limit_bytes() / 64) ++large_requests_ahead;
+      if (request.bytes > state().limit_bytes / 64) ++large_requests_ahead;
       return refuses_ahead ? base::Grant::kLater : base::Grant::kYes;
     }
     void Settle(size_t /*bytes*/) override {}
     void Return(base::MemoryUse /*use*/, size_t /*bytes*/) override {}
     size_t SpareForReplicas() override { return 0; }
-    size_t limit_bytes() const override { return 64 << 20; }
+    State state() const override { return {.limit_bytes = 64 << 20}; }
 
     std::thread::id loader = std::this_thread::get_id();
     std::atomic<int> large_requests_ahead = 0;

@@ -31,10 +31,9 @@ struct StepMemory {
     return !refused;
   }
 
-  // After a refusal. It makes a cache evict for the next attempt.
+  // After a refusal.
   tl::unexpected<std::string> Fail() const {
-    const base::Grant grant =
-        base::Reservation(budget, base::MemoryUse::kWork).GrowOrWait(total_bytes);
+    const base::Grant grant = budget.AwaitRoom(base::MemoryUse::kWork, total_bytes);
     if (grant == base::Grant::kNever) return queries::NoMemory();
     return tl::unexpected<std::string>(queries::kNoMemoryForStep);
   }

@@ -5,12 +5,12 @@
 namespace server::queries {
 
 // It leaves some memory to the steps, without which no query could end.
-base::Grant QueryMemory::GrowTo(size_t bytes, bool may_evict) {
+base::Grant QueryMemory::GrowTo(size_t bytes, bool waits) {
   constexpr size_t kLeftBytes = 2 << 20;
   const size_t more = bytes - reservation_.bytes() + kLeftBytes;
   base::Grant grant = base::Grant::kLater;
-  if (may_evict) grant = reservation_.GrowOrWait(more);
-  if (!may_evict && reservation_.Grow(more)) grant = base::Grant::kYes;
+  if (waits) grant = reservation_.GrowOrWait(more);
+  if (!waits && reservation_.Grow(more)) grant = base::Grant::kYes;
   reservation_.ShrinkTo(bytes);
   return grant;
 }
@@ -21,7 +21,7 @@ Result<void> QueryMemory::Hold(Part part, size_t bytes) {
     reservation_.Settle(held_bytes_ - std::exchange(settled_bytes_, held_bytes_));
   held_bytes_ += bytes - std::exchange(parts_[part], bytes);
   if (held_bytes_ <= reservation_.bytes() + base::kUnreservedBytes ||
-      GrowTo(held_bytes_, /*may_evict=*/false) == base::Grant::kYes)
+      GrowTo(held_bytes_, /*waits=*/false) == base::Grant::kYes)
     return {};
   wanted_bytes_ = held_bytes_;
   return NoMemory();
@@ -33,17 +33,18 @@ void QueryMemory::Release() {
   reservation_.ShrinkTo(0);
 }
 
-base::Grant QueryMemory::Restart(bool may_evict) {
+base::Grant QueryMemory::Restart() {
   Release();
   if (!refused()) return base::Grant::kYes;
-  base::Grant grant = GrowTo(2 * wanted_bytes_, may_evict);
-  if (grant == base::Grant::kNever) grant = GrowTo(wanted_bytes_ + wanted_bytes_ / 4, may_evict);
+  base::Grant grant = GrowTo(2 * wanted_bytes_, /*waits=*/true);
+  if (grant == base::Grant::kNever)
+    grant = GrowTo(wanted_bytes_ + wanted_bytes_ / 4, /*waits=*/true);
   if (grant == base::Grant::kYes) wanted_bytes_ = 0;
   return grant;
 }
 
 std::optional<base::Reservation> QueryMemory::Keep(size_t bytes) {
-  if (bytes > reservation_.bytes() && GrowTo(bytes, /*may_evict=*/false) != base::Grant::kYes) {
+  if (bytes > reservation_.bytes() && GrowTo(bytes, /*waits=*/false) != base::Grant::kYes) {
     wanted_bytes_ = std::max(bytes, held_bytes_);
     return std::nullopt;
   }

@@ -15,7 +15,8 @@ namespace server::queries {
 
 inline tl::unexpected<std::string> NoMemory() {
   return tl::unexpected<std::string>(
-      "OOM The server lacks the memory for this query: ask for fewer results or fields");
+      "OOM The server lacks the memory for this query: ask for fewer results or fields, or raise "
+      "maxmemory-work");
 }
 
 // A step's error, after which the query starts again. It is a resp::PostponedReply.
@@ -33,12 +34,12 @@ class QueryMemory {
   bool refused() const { return wanted_bytes_ != 0; }
   void Release();  // Call it once all parts are freed.
   // Releases, and after a refusal reserves for the next attempt. Repeat it after kLater.
-  base::Grant Restart(bool may_evict);
+  base::Grant Restart();
   // Ends the query, and reserves exactly `bytes` for a result that outlives it.
   std::optional<base::Reservation> Keep(size_t bytes);
 
  private:
-  base::Grant GrowTo(size_t bytes, bool may_evict);
+  base::Grant GrowTo(size_t bytes, bool waits);
 
   base::Reservation reservation_;
   std::array<size_t, kParts> parts_ = {};

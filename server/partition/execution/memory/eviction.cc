@@ -27,6 +27,12 @@ void Eviction::SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_o
   survey_credit_bytes_ = -1;
 }
 
+uint64_t Eviction::GrowthLeft() const {
+  if (allowance_.growth_max == UINT64_MAX) return UINT64_MAX;
+  const uint64_t end = planned_bytes_ + allowance_.growth_max;
+  return end - std::min<uint64_t>(end, state_.keyspace().charged_bytes());
+}
+
 // Like Redis, it may stop while still over the limit, to bound the latency of a command.
 bool Eviction::EvictSome() {
   if (state_.paused()) return true;  // As in Redis: data does not grow during a pause.

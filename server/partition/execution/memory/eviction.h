@@ -20,7 +20,7 @@ class Eviction {
     uint64_t bytes_max = UINT64_MAX;   // Above it, a command evicts before it stores more.
     uint64_t cut = 0;                  // The bytes to evict for other partitions.
     bool others_make_room = false;     // So writes go on if nothing here can be evicted.
-    uint64_t growth_max = UINT64_MAX;  // What all replicas can take from one command.
+    uint64_t growth_max = UINT64_MAX;  // What all replicas can take beside the present keys.
     uint64_t restored_bytes_max = 0;   // Up to this size it accepts RESTORE although it is full.
     ReserveBounds reserve = {};
   };
@@ -31,7 +31,10 @@ class Eviction {
   // `keys_at_once` bounds one call of EvictSome; 0 means no bound.
   void SetPolicy(const storage::EvictionPolicy& policy, size_t keys_at_once);
   const storage::EvictionPolicy& policy() const { return policy_; }
-  void SetAllowance(const Allowance& allowance) { allowance_ = allowance; }
+  void SetAllowance(const Allowance& allowance) {
+    allowance_ = allowance;
+    planned_bytes_ = state_.keyspace().charged_bytes();
+  }
   const Allowance& allowance() const { return allowance_; }
   // EvictSome calls it first. It may change the allowance and call CutSome.
   void set_on_limit(std::function<void()> on_limit) { on_limit_ = std::move(on_limit); }
@@ -47,7 +50,8 @@ class Eviction {
   }
 
   // Whether every replica's process has memory for a command that stores that much.
-  bool MayStore(size_t bytes) const { return bytes <= allowance_.growth_max && !CannotHold(bytes); }
+  bool MayStore(size_t bytes) const { return bytes <= GrowthLeft() && !CannotHold(bytes); }
+  uint64_t GrowthLeft() const;  // What is left of Allowance::growth_max.
   // The process is far above its limit, and eviction has not helped in time.
   void set_exhausted(bool exhausted) { exhausted_ = exhausted; }
   bool exhausted() const { return exhausted_; }
@@ -81,6 +85,7 @@ class Eviction {
   OpenEntry& entry_;
   KeyNotifier& notifier_;
   Allowance allowance_;
+  uint64_t planned_bytes_ = 0;  // The size of the keys when the allowance was set.
   uint64_t budget_ = 0;
   bool exhausted_ = false;
   bool is_compressing_reserve_ = false;

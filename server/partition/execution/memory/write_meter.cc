@@ -27,8 +27,8 @@ bool WriteMeter::Admit(size_t bytes, bool grows, base::Reservation& entry_memory
   relies_on_reservation_ = logged_bytes != 0;
   unasked_bytes_max_ += 2 * bytes;
   if (!Ask(bytes, logged_bytes, grows)) return false;
-  // The queue frees this much when the transaction ends, so a store may lend it to the keys.
-  entry_memory = base::Reservation(memory_.get(), base::MemoryUse::kRetry);
+  // Without a reservation, the budget would take the growing entry for keys.
+  entry_memory = base::Reservation(memory_.get(), base::MemoryUse::kWork);
   if (!entry_memory.Grow(std::min(bytes, logged_bytes))) return false;
   entry_memory.Settle();
   return true;
@@ -66,16 +66,13 @@ bool WriteMeter::Allows(size_t bytes) {
 bool WriteMeter::Ask(size_t bytes, size_t logged_bytes, bool grows) const {
   const base::BudgetRef budget = memory_.get();
   const size_t step_bytes = bytes + base::kUnreservedBytes;
-  base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kRetry);
-  const size_t growth = key_bytes_ - std::min(key_bytes_, first_key_bytes_) + bytes;
-  if (grows && growth > eviction_.allowance().growth_max) {
+  base::Reservation step(budget, grows ? base::MemoryUse::kData : base::MemoryUse::kWork);
+  if (grows && bytes > eviction_.GrowthLeft()) {
     memory_.NoteLack(AttemptBudget::kHopeless);
     return false;
   }
-  // A reserved entry replaces its transaction's queue, so a store may pass its limit for it.
-  const base::MemoryUse use =
-      grows && !relies_on_reservation_ ? base::MemoryUse::kWrite : base::MemoryUse::kRetry;
-  if (step.Grow(step_bytes) && base::MayAllocate(budget, use, logged_bytes)) return true;
+  if (step.Grow(step_bytes) && base::MayAllocate(budget, base::MemoryUse::kWork, logged_bytes))
+    return true;
   memory_.NoteLack(step_bytes + logged_bytes);
   return false;
 }

@@ -70,15 +70,11 @@ bool AwaitedValues::AreAtHand(Deferred& command, bool is_first) {
 bool AwaitedValues::HasRoom(Deferred& command) {
   ColdValues& cold = command.cold;
   if (cold.wanted_bytes == 0) return true;
-  // A store gets room only from other work. The request's own copies stay until it has run.
-  const size_t copies =
-      command.caller.remote ? 2 : RequestCopies(/*clustered=*/true, /*shards=*/1) + 1;
-  const bool makes_room =
-      partition_.eviction().policy().order != storage::EvictionPolicy::Order::kNone ||
-      partition_.keyspace().rates().memory_per_disk_byte != 0;
-  const size_t own_bytes =
-      makes_room || command.bytes <= base::kUnreservedBytes ? 0 : copies * command.bytes;
-  const base::Grant grant = partition_.options().memory.AwaitRoom(cold.wanted_bytes, own_bytes);
+  // The call stays until it has run, and so does the frame that has brought it from another node.
+  const size_t copies = command.caller.remote ? 2 : 1;
+  const size_t own_bytes = command.bytes <= base::kUnreservedBytes ? 0 : copies * command.bytes;
+  const base::Grant grant =
+      partition_.options().memory.AwaitRoom(base::MemoryUse::kWork, cold.wanted_bytes, own_bytes);
   if (grant == base::Grant::kLater) return false;
   if (grant == base::Grant::kNever && own_bytes != 0)
     cold.last_deadline_ms = partition_.state().slow_ms();
@@ -97,7 +93,7 @@ bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
   }
   // A step may hold locks, and the very memory that it would wait for. It reads as it runs.
   if (commands::IsTransactionStep(*command.command)) return false;
-  cold.wanted_bytes = budget.PlanRetry(bytes, /*kept_bytes=*/0);
+  cold.wanted_bytes = budget.PlanRetry({.needed_bytes = bytes});
   // A script may not use all keys that it declares.
   cold.is_refused = cold.wanted_bytes == 0 && !IsScript(*command.command);
   return false;
@@ -171,7 +167,7 @@ std::string AwaitedValues::Load(const StepRequest& step) {
   const base::BudgetRef budget = partition_.options().memory;
   if (!base::MayAllocate(budget, base::MemoryUse::kWork,
                          storage::Compressor::BeyondOwnRoom(expanded_bytes)))
-    return resp::LackError(budget.PlanRetry(expanded_bytes, /*kept_bytes=*/0));
+    return resp::LackError(budget.PlanRetry({.needed_bytes = expanded_bytes}));
   const storage::ValueTier& tier = partition_.keyspace().tier();
   const uint64_t loaded_before = tier.loaded_bytes();
   for (const auto& [database, key] : keys) {
@@ -179,7 +175,8 @@ std::string AwaitedValues::Load(const StepRequest& step) {
         database, key, budget, /*is_hit=*/step.kind != StepRequest::Kind::kFinish);
     if (status) continue;
     if (status.error().code != storage::Code::kNoMemory) return LoadError(status.error());
-    return resp::LackError(budget.PlanRetry(largest_bytes, tier.loaded_bytes() - loaded_before));
+    return resp::LackError(budget.PlanRetry(
+        {.needed_bytes = largest_bytes, .kept_bytes = tier.loaded_bytes() - loaded_before}));
   }
   return {};
 }

@@ -116,6 +116,7 @@ class Campaign:
                 self.counts["inconclusive"] += 1
                 note = f": inconclusive: {reason}"
         fleet.servers[0].call("FLUSHDB", timeout=timeout)
+        fleet.drop_ballast()
         if deaths := fleet.deaths():
             raise RuntimeError("; ".join(deaths))
         self._report_refusals(fleet)

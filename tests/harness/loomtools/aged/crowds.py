@@ -14,7 +14,7 @@ from collections.abc import Callable
 from .. import resp
 from .scene import END, END_REPLY, Finding, Inconclusive, Scene
 from .servers import Role
-from .values import MB, any_magnitude, often_large
+from .values import MB, any_magnitude, often_large, promised_bytes
 
 CLIENTS_PER_MB = 8
 SMALL_WINDOW_BYTES = 4096
@@ -35,6 +35,7 @@ class Crowd:
         each = often_large(chance, 16, min(memory // 10, (4 * memory if self.writes else memory // 2) // self.clients))
         # A single client tends to a long pipeline, and a crowd to large values.
         size = each // often_large(chance, 1, each) if self.clients == 1 else often_large(chance, 1, each)
+        size = min(size, promised_bytes(memory))
         self.key, self.value = "k" * any_magnitude(chance, 8, 256), chance.randbytes(size)
         self.depth = max(1, min(each // (size + 8), memory // 2 // self.clients // (len(self.key) + 32)))
         self.late_seconds = chance.choice([0, 0.2, 2])
@@ -113,6 +114,7 @@ class Crowd:
 
     def run(self, scene: Scene) -> None:
         peaks = [0]
+        scene.fleet.fill_up(free_bytes=3 * len(self.value))
         outcomes = self._serve(scene.port, scene.timeout, lambda: peaks.append(unreclaimable_bytes(scene)),
                                lambda: None if self.writes else stall(scene))
         if wrong := [f"{count} clients {what}" for what, count in outcomes.items() if what not in ("right", "miss")]:

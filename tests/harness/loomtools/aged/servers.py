@@ -3,6 +3,7 @@
 import argparse
 import contextlib
 import dataclasses
+import itertools
 import random
 import signal
 import sys
@@ -17,6 +18,8 @@ from .values import KEY_BYTES, MB, Command, Value, any_magnitude
 
 LIMIT_MB = 128
 FILLER_DATABASE = 11
+BALLAST_DATABASE = 12
+BALLAST_BYTES = 8000
 FILLER_PREFIX = "filler:"
 BATCH_BYTES = 512 << 10
 BATCH_KEYS = 16  # The time that ageing takes depends mostly on the number of keys.
@@ -29,9 +32,10 @@ class Role:
     filler_share: float  # Of the container.
 
 
-# A store without tiering refuses writes when it is full, as Redis does. Its filler leaves memory for the test.
+# A store without tiering refuses writes when it is full, as Redis does. Its filler leaves memory for the keys of
+# a test, and ballast then takes the rest.
 ROLES = {"cache": Role(True, False, 1.25), "tiered-cache": Role(True, True, 1.25),
-         "tiered-store": Role(False, True, 1.25), "store": Role(False, False, 0.35)}
+         "tiered-store": Role(False, True, 1.25), "store": Role(False, False, 0.25)}
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -123,6 +127,7 @@ class Aged(Filled):
         self.may_evict = self.role.may_evict
         self.containers = contextlib.ExitStack()
         self.is_enforced = True
+        self.is_partitioned = shape.get("view", "single") != "single" and shape.get("partitions") != 1
         super().__init__(program, [*(["--tiering", "yes"] if self.role.is_tiered else []), *arguments],
                          int(self.limit_bytes * self.role.filler_share), profile="cache" if self.may_evict else "",
                          **shape)
@@ -130,7 +135,7 @@ class Aged(Filled):
     def start(self) -> None:
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The control groups must be removed.
         for node in self.servers:
-            limited = container(node, self.limit_bytes, 85 if self.may_evict else 90)
+            limited = container(node, self.limit_bytes, 90)
             self.is_enforced &= self.containers.enter_context(limited)
         super().start()
         restarts_empty = self.may_evict and not self.role.is_tiered
@@ -155,6 +160,29 @@ class Aged(Filled):
     def displace(self) -> None:
         """Writes as much filler as the memory holds, so that earlier values go to disk."""
         self.overwrite(self.full_bytes // len(self.servers))
+
+    def fill_up(self, free_bytes: int) -> None:
+        """Adds ballast to a store without tiering until it is refused, and then frees that much."""
+        if self.may_evict or self.role.is_tiered:
+            return
+        with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
+            client.call("SELECT", BALLAST_DATABASE)
+            seeds = [f"{number}" for number in range(32)]
+            client.call_all([("SET", seed, self.chance.randbytes(BALLAST_BYTES)) for seed in seeds])
+            added: list[str] = []
+            for number in itertools.count():
+                keys = [f"{{{seed}}}{number}" for seed in seeds]
+                client.send_all([("COPY", seed, key) for seed, key in zip(seeds, keys)])
+                new = [key for key in keys if client.read_or_error() == 1]
+                if not new:
+                    break
+                added += new
+            client.call_all([("DEL", key) for key in added[:-(-free_bytes // BALLAST_BYTES)]])
+
+    def drop_ballast(self) -> None:
+        if not (self.may_evict or self.role.is_tiered):
+            with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
+                client.call_all([("SELECT", BALLAST_DATABASE), ("FLUSHDB", "SYNC")])
 
     def deaths(self) -> list[str]:
         """Describes the nodes that have ended, or that a container would have ended. Reports an end only once."""

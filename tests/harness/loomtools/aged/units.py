@@ -10,7 +10,7 @@ from typing import Any
 from .. import resp
 from .scene import DEADLINE_MS, Finding, Inconclusive, Scene, difference, exchange, first_error
 from .servers import Role
-from .values import KEY_BYTES, KINDS, MB, Command, Value, any_magnitude, often_large
+from .values import KEY_BYTES, KINDS, MB, Command, Value, any_magnitude, often_large, promised_bytes
 
 # The key is each command's first argument. Every change shows in `size` or `peek`.
 COLUMNS = ("read", "size", "peek", "grow", "change")
@@ -40,7 +40,8 @@ READ_BACK_KEYS = 3
 class Unit:
     """A wide unit has a short request and reply, but its values exceed a tenth of the memory.
 
-    If it is atomic, it may be refused whole. Redis gets only as many of its keys as fit in the tenth.
+    Redis gets only as many of its keys as fit in the tenth. An atomic unit may be refused whole if it is wide, or if it
+    exceeds the promised size on a server without tiering.
     """
 
     def __init__(self, chance: random.Random, memory: int, role: Role) -> None:
@@ -53,6 +54,8 @@ class Unit:
         else:
             total = often_large(chance, 2 * KEY_BYTES, memory // 10)
             size = total // any_magnitude(chance, 1, min(KEYS_MAX, total // (2 * KEY_BYTES))) - KEY_BYTES
+        self.sure_bytes = memory // 10 if role.is_tiered else promised_bytes(memory)
+        size = min(size, self.sure_bytes)
         self.value = Value.draw(chance, kind, size)
         self.prefix = chance.choice(["key:", "{key}:"])
         self.keys = [f"{self.prefix}{number + 1}" for number in range(max(1, total // self.value.size()))]
@@ -69,6 +72,12 @@ class Unit:
         names = "+".join(self.commands[step].split()[0] for step in self.steps)
         return (f"{self.form} of {names} over {len(self.keys)} {'cold' if self.is_cold else 'hot'} {self.prefix}*"
                 f" ({self.value}, {len(self.keys) * self.value.size() / MB:.2f} MB in all)")
+
+    def _may_be_refused(self, scene: Scene) -> bool:
+        """Each command counts like a key, and work across partitions counts twice."""
+        size = len(self.keys) * (self.value.size() + len(self.steps) * KEY_BYTES)
+        may_span = scene.fleet.is_partitioned and not scene.fleet.role.is_tiered
+        return self.is_wide or (not scene.fleet.role.is_tiered and size * (2 if may_span else 1) > self.sure_bytes)
 
     def _calls(self, keys: list[str], steps: Sequence[str]) -> list[Command]:
         forms = [self.commands[step].split() for step in steps]
@@ -119,12 +128,20 @@ class Unit:
 
     def _prepare(self, scene: Scene, whole: list[Any]) -> None:
         """Writes the keys. The unit leaves out those that were refused, or evicted between their writes."""
-        if error := self._create(scene.ours, self.keys):
+        error = self._create(scene.ours, self.keys)
+        if self.write_form == "MULTI" and "OOM" in str(error).split() and self._may_be_refused(scene):
+            if scene.ours.call("DBSIZE") != 0:
+                raise Finding(f"error in writing the keys, yet some exist: {error}")
+            self.write_form = "pipeline"
+            error = self._create(scene.ours, self.keys)
+        if error:
             scene.report(f"error in writing the keys by {self.write_form}: {error}")
         if error or scene.fleet.may_evict:
             self._delete_incomplete(scene, whole, was_refused=bool(error))
         if self.is_cold:
             scene.fleet.displace()
+        grows = not {"grow", "expire"}.isdisjoint(self.steps)
+        scene.fleet.fill_up(free_bytes=len(self.keys) * self.value.size() if grows else 0)
 
     def _delete_incomplete(self, scene: Scene, whole: list[Any], was_refused: bool) -> None:
         sizes = self._look(scene.ours, self.keys, STATE[:1])
@@ -156,7 +173,7 @@ class Unit:
         changed = states.count(present["after"])
         if changed and present["after"] != present["before"]:
             raise Finding(f"error, yet {changed} keys are changed or gone: {error}")
-        if not (self.is_wide and replies is error and "OOM" in str(error).split()):
+        if not (self._may_be_refused(scene) and replies is error and "OOM" in str(error).split()):
             raise Finding(f"error: {error}")
         self._check_lost(scene, len(states) - states.count(present["before"]))
 

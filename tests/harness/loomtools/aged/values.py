@@ -11,6 +11,11 @@ ELEMENT_BYTES = 64  # The same for an element of a large collection.
 KINDS = ("string", "list", "hash", "set", "zset", "stream")
 
 
+def promised_bytes(memory: int) -> int:
+    """About `maxmemory_request`, in a container of up to 512 MB."""
+    return memory // 32
+
+
 def any_magnitude(chance: random.Random, low: int, high: int) -> int:
     """Each order of magnitude is equally likely. The result is `low` if `high` is less."""
     return round(math.exp(chance.uniform(math.log(low), math.log(max(low, high)))))
