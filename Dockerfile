@@ -3,8 +3,9 @@
 FROM debian:12 AS build
 WORKDIR /src
 # Packages first: they change seldom, and their layer is kept.
-COPY tools/setup tools/
-RUN tools/setup --build && rm -rf /var/lib/apt/lists/*
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY tools/setup tools/toolchain tools/
+RUN tools/setup --build && tools/toolchain && rm -rf /var/lib/apt/lists/*
 COPY CMakeLists.txt CMakePresets.json ./
 COPY base base
 COPY resp resp

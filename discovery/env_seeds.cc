@@ -50,7 +50,7 @@ std::string HostAndPort(const std::string& host, const std::string& port) {
 
 bool IsSeedVariable(std::string_view name) { return ParseName(name).has_value(); }
 
-tl::expected<std::vector<Endpoint>, Error> SeedsFromEnvironment(
+std::expected<std::vector<Endpoint>, Error> SeedsFromEnvironment(
     std::span<const std::string> environment) {
   std::map<unsigned, std::string> seeds, hosts, ports;
   for (const std::string& entry : environment) {

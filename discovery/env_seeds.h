@@ -2,10 +2,10 @@
 // such as a Kubernetes Service per pod, or numbered templates.
 #pragma once
 
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "discovery/endpoint.h"
@@ -20,7 +20,7 @@ bool IsSeedVariable(std::string_view name);
 
 // Returns the peers from these "NAME=value" pairs: seeds first, then Services, each ordered by n. A
 // Service without a bus port is skipped. A malformed or duplicate endpoint is an error.
-tl::expected<std::vector<Endpoint>, Error> SeedsFromEnvironment(
+std::expected<std::vector<Endpoint>, Error> SeedsFromEnvironment(
     std::span<const std::string> environment);
 
 }  // namespace discovery

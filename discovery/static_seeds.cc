@@ -12,10 +12,10 @@ namespace {
 
 constexpr size_t kHostBytesMax = 253;  // The longest DNS name.
 
-tl::unexpected<Error> Bad(std::string_view entry, std::string_view why) {
+std::unexpected<Error> Bad(std::string_view entry, std::string_view why) {
   std::string what = "seed \"";
   what.append(entry).append("\": ").append(why);
-  return tl::unexpected(Error{std::move(what)});
+  return std::unexpected(Error{std::move(what)});
 }
 
 std::optional<uint16_t> ParsePort(std::string_view text) {
@@ -34,7 +34,7 @@ bool IsAddressByte(char c) { return IsNameByte(c) || c == ':' || c == '%'; }
 
 }  // namespace
 
-tl::expected<Endpoint, Error> ParseEndpoint(std::string_view text) {
+std::expected<Endpoint, Error> ParseEndpoint(std::string_view text) {
   const bool bracketed = text.starts_with('[');
   std::string_view host;
   std::string_view rest;
@@ -62,7 +62,7 @@ tl::expected<Endpoint, Error> ParseEndpoint(std::string_view text) {
   return Endpoint{.host = std::string(host), .port = *port};
 }
 
-tl::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text) {
+std::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text) {
   std::vector<Endpoint> seeds;
   if (base::Trim(text).empty()) return seeds;
 
@@ -71,8 +71,8 @@ tl::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text) {
     const std::string_view entry = base::Trim(text.substr(begin, end - begin));
     if (entry.empty()) return Bad(entry, "an entry of the list is empty");
 
-    tl::expected<Endpoint, Error> seed = ParseEndpoint(entry);
-    if (!seed) return tl::unexpected(std::move(seed).error());
+    std::expected<Endpoint, Error> seed = ParseEndpoint(entry);
+    if (!seed) return std::unexpected(std::move(seed).error());
     if (std::ranges::find(seeds, *seed) != seeds.end()) return Bad(entry, "is named twice");
     seeds.push_back(*std::move(seed));
     begin = end + 1;

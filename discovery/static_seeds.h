@@ -1,8 +1,8 @@
 // Peers from a fixed list: the setting `seeds` under `discovery static`.
 #pragma once
 
+#include <expected>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "discovery/endpoint.h"
@@ -11,10 +11,10 @@ namespace discovery {
 
 // Parses "host:port,host:port,[v6]:port". Ignores spaces around entries, and accepts an empty list.
 // Refuses duplicates, which can only be mistakes.
-tl::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text);
+std::expected<std::vector<Endpoint>, Error> ParseSeeds(std::string_view text);
 
 // Reads one "host:port" or "[v6]:port".
-tl::expected<Endpoint, Error> ParseEndpoint(std::string_view text);
+std::expected<Endpoint, Error> ParseEndpoint(std::string_view text);
 
 // The inverse of ParseEndpoint. Puts brackets around a host that contains a colon.
 std::string ToString(const Endpoint& endpoint);

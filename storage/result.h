@@ -1,8 +1,8 @@
 // The error and result types of storage.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 namespace storage {
 
@@ -21,10 +21,10 @@ struct Error {
   int number = 0;    // The errno, if a Disk or a File reports a failed system call.
 };
 
-// tl::expected is not [[nodiscard]], and an ignored storage error is a lost write.
+// std::expected is not [[nodiscard]], and an ignored storage error is a lost write.
 template <typename T>
-struct [[nodiscard]] Result : tl::expected<T, Error> {
-  using tl::expected<T, Error>::expected;
+struct [[nodiscard]] Result : std::expected<T, Error> {
+  using std::expected<T, Error>::expected;
 };
 using Status = Result<void>;
 

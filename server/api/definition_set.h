@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -9,7 +10,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -62,7 +62,7 @@ struct DefinitionChange {
   std::optional<std::string> bytes;  // Nullopt deletes the definition.
 };
 // Zero or more changes to apply atomically, or the text of an error reply.
-using DefinitionChanges = tl::expected<std::vector<DefinitionChange>, std::string>;
+using DefinitionChanges = std::expected<std::vector<DefinitionChange>, std::string>;
 // Computes changes from the current definitions. It runs on the home shard's thread, possibly more
 // than once, so it must have no side effects.
 using DefinitionEdit = std::function<DefinitionChanges(const DefinitionSet& present)>;

@@ -252,11 +252,11 @@ std::optional<std::string> Cluster::Forget(std::string_view name) {
   return AddUnlessRefused(RequestKind::kForget, name, WhyNotForget(*registry(), Facts(), name));
 }
 
-tl::expected<std::string, std::string> Cluster::GiveUp(const std::vector<std::string>& names) {
-  if (!formed()) return tl::unexpected<std::string>("The cluster is not formed");
+std::expected<std::string, std::string> Cluster::GiveUp(const std::vector<std::string>& names) {
+  if (!formed()) return std::unexpected<std::string>("The cluster is not formed");
   if (!registry()->IsMember(nodes_.self().name))
-    return tl::unexpected<std::string>("This node is no member");
-  if (auto why = WhyNotGiveUp(*registry(), Facts(), names)) return tl::unexpected(*why);
+    return std::unexpected<std::string>("This node is no member");
+  if (auto why = WhyNotGiveUp(*registry(), Facts(), names)) return std::unexpected(*why);
   const std::string loss = DescribeLoss(*registry(), Facts(), names);
   for (const std::string& name : names) AddRequest(RequestKind::kGiveUp, name);
   logging::Warn("an operator gives up {} nodes: {}", names.size(), loss);

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/cluster/cluster_events.h"
@@ -71,7 +71,7 @@ class Cluster {
   std::optional<std::string> Undrain(std::string_view name);
   // Removes members that are gone for good, with whatever only they have. Returns what is lost, or
   // the reason for a refusal. The members stay until IsGivingUp turns false.
-  tl::expected<std::string, std::string> GiveUp(const std::vector<std::string>& names);
+  std::expected<std::string, std::string> GiveUp(const std::vector<std::string>& names);
   bool IsGivingUp(std::string_view name) const {
     return requests_.Contains(RequestKind::kGiveUp, name);
   }

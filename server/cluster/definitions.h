@@ -14,7 +14,7 @@
 //   call.node.config.ChangeDefinitions(
 //       [code, replace](const DefinitionSet& present) -> DefinitionChanges {
 //         if (present.Find("function/mylib") && !replace) {
-//           return tl::unexpected("ERR Library 'mylib' already exists");
+//           return std::unexpected("ERR Library 'mylib' already exists");
 //         }
 //         return std::vector<DefinitionChange>{{"function/mylib", code}};  // nullopt: deleted.
 //       },

@@ -64,7 +64,7 @@ DefinitionChanges ChangesBy(const DefinitionSet& definitions, const FunctionSet&
                             const Edit& edit) {
   const FunctionSet before = SetOf(definitions, known);
   FunctionSet after = before;
-  if (std::string error = edit(after); !error.empty()) return tl::unexpected(std::move(error));
+  if (std::string error = edit(after); !error.empty()) return std::unexpected(std::move(error));
   std::vector<DefinitionChange> changes;
   for (const auto& [name, library] : before.libraries) {
     if (!after.libraries.contains(name)) {

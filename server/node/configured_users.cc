@@ -66,18 +66,18 @@ bool AllowsPatternsOf(const acl::Selector& inner, const acl::Selector& outer) {
 
 }  // namespace
 
-tl::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands) {
+std::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands) {
   acl::Users users(std::move(commands), file.all_channels);
   users.SetDefaultPassword(file.requirepass);
   for (const std::vector<std::string>& line : file.lines) {
     std::vector<std::string_view> rules(line.begin(), line.end());
     rules[0] = "reset";
     const std::string error = users.Set(line[0], rules);
-    if (!error.empty()) return tl::unexpected("user '" + line[0] + "': " + error);
+    if (!error.empty()) return std::unexpected("user '" + line[0] + "': " + error);
   }
   if (!file.path.empty()) {
     std::string errors = acl::ReadUsers(file.text, file.path, users);
-    if (!errors.empty()) return tl::unexpected(std::move(errors));
+    if (!errors.empty()) return std::unexpected(std::move(errors));
   }
   return users;
 }

@@ -1,9 +1,9 @@
 // Reads users from a node's configuration, and from the cluster's definitions.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/node/file_statements.h"
@@ -21,7 +21,7 @@ struct UserFile {
   bool all_channels = false;  // acl-pubsub-default
 };
 
-tl::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands);
+std::expected<acl::Users, std::string> UsersIn(const UserFile& file, acl::CataloguePtr commands);
 // An entry's digest depends only on its own line.
 FileEntries EntriesIn(const UserFile& file, const acl::CataloguePtr& commands);
 

@@ -59,14 +59,14 @@ SettingValues Growth::Recall(const Settings& given) {
   return terms_.settings;
 }
 
-tl::expected<SettingValues, std::string> Growth::Prepare(const Settings& settings) {
+std::expected<SettingValues, std::string> Growth::Prepare(const Settings& settings) {
   if (!GrowsFromOne(settings)) return {};
   const std::string directory = InstanceDirectory(settings);
   const std::string text = storage::ReadSmallFile(directory + "/node.meta");
   const auto meta = storage::DecodeNodeMeta(text);
   if (meta ? !meta->cluster.empty() : !text.empty()) return {};  // NodeStorage reports damage.
   if (std::string why = WhyNotGrow(settings, directory, meta ? &*meta : nullptr); !why.empty())
-    return tl::unexpected(std::move(why));
+    return std::unexpected(std::move(why));
 
   if (settings.cluster_join.empty()) {
     terms_.settings["cluster-view"] = FormatValue(*FindSetting("cluster-view"), settings);
@@ -77,14 +77,14 @@ tl::expected<SettingValues, std::string> Growth::Prepare(const Settings& setting
     return {};
   }
   auto terms = AskToJoin(settings);
-  if (!terms) return tl::unexpected(terms.error());
+  if (!terms) return std::unexpected(terms.error());
   if (terms->has_password && !ConfiguresDefaultUser(settings)) {
-    return tl::unexpected<std::string>(
+    return std::unexpected<std::string>(
         "the cluster has a password, and this node would serve its data without one: set "
         "'requirepass'");
   }
   if (terms->profile != FormatValue(*FindSetting("profile"), settings))
-    return tl::unexpected("the cluster has 'profile " + terms->profile + "': set the same here");
+    return std::unexpected("the cluster has 'profile " + terms->profile + "': set the same here");
   terms_ = std::move(*terms);
   return terms_.settings;
 }

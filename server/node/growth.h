@@ -4,8 +4,8 @@
 // first registry, and counts only together with one. So a single write of node.meta makes a member.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "server/node/join_terms.h"
 #include "server/platform/config/settings.h"
@@ -17,7 +17,7 @@ class Growth {
  public:
   // These two are a Config::ClusterSource. They change nothing on disk.
   SettingValues Recall(const Settings& given);
-  tl::expected<SettingValues, std::string> Prepare(const Settings& settings);
+  std::expected<SettingValues, std::string> Prepare(const Settings& settings);
 
   // Call it before the node can become a member. Logs the cause if it returns false.
   bool Save(const std::string& directory) const;

@@ -59,7 +59,7 @@ storage::Status ClaimDirectory(const Settings& settings, const std::string& dire
   if (!is_shared || Exists(path)) return {};
   const std::string text = NameOf(settings) + "\n";
   auto file = disk.CreatePreallocated(path + ".tmp", text.size());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (storage::Status status = (*file)->WriteAt(0, text); !status) return status;
   if (storage::Status status = (*file)->SyncData(); !status) return status;
   return disk.Rename(path + ".tmp", path);

@@ -143,12 +143,12 @@ class JoinAttempt final : Socket::User {
 
 }  // namespace
 
-tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
+std::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
   std::shared_ptr<const TlsContext> tls;
   if (settings.tls_cluster || settings.port == 0) {
     std::string error;
     tls = TlsContext::Make(WithFileNamesResolved(settings), error);
-    if (!tls) return tl::unexpected("cannot set up TLS: " + error);
+    if (!tls) return std::unexpected("cannot set up TLS: " + error);
   }
   const uint64_t deadline_ms = base::ReadAwakeMs() + kJoinTimeoutMs;
   std::set<std::string> logged;
@@ -156,7 +156,7 @@ tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
     const size_t count = settings.cluster_join.size();
     const std::string& name = settings.cluster_join[attempt % count];
     const auto member = discovery::ParseEndpoint(name);
-    if (!member) return tl::unexpected("cluster-join: " + member.error().what);
+    if (!member) return std::unexpected("cluster-join: " + member.error().what);
     const JoinAnswer answer = JoinAttempt(settings, tls.get()).Run(*member, attempt / count);
     if (answer.kind == JoinAnswer::Kind::kAdmitted) {
       JoinTerms terms = DecodeJoinTerms(answer.text);
@@ -165,7 +165,7 @@ tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings) {
     }
     const std::string why = "cannot join through " + name + ": " + answer.text;
     if (answer.kind == JoinAnswer::Kind::kRefused || base::ReadAwakeMs() > deadline_ms)
-      return tl::unexpected(why);
+      return std::unexpected(why);
     if (logged.insert(why).second) logging::Warn("{}; trying again", why);
     std::this_thread::sleep_for(kJoinRetryDelay);
   }

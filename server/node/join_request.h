@@ -2,8 +2,8 @@
 // the answer decides settings that are fixed at the start.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "server/node/join_terms.h"
 #include "server/platform/config/settings.h"
@@ -12,6 +12,6 @@ namespace server {
 
 // Waits up to a minute for a member that can answer. JoinTerms::members then includes that member.
 // Returns the reason for a refusal at once.
-tl::expected<JoinTerms, std::string> AskToJoin(const Settings& settings);
+std::expected<JoinTerms, std::string> AskToJoin(const Settings& settings);
 
 }  // namespace server

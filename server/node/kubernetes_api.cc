@@ -74,12 +74,12 @@ KubernetesApi::Result<KubernetesApi::Service> ParseService(const std::string& na
                                                            std::string_view text) {
   const json::Parsed parsed = json::ParseText(text);
   if (!parsed.error.empty())
-    return tl::unexpected<std::string>("Kubernetes' API answers with no JSON");
+    return std::unexpected<std::string>("Kubernetes' API answers with no JSON");
   const json::Node object = parsed.node();
   std::string version = JsonTextAt(object, {"metadata", "resourceVersion"});
   // A write without the version would not be fenced.
   if (version.empty())
-    return tl::unexpected<std::string>("Kubernetes' API answers with no Service");
+    return std::unexpected<std::string>("Kubernetes' API answers with no Service");
   const std::string term = JsonTextAt(object, {"metadata", "annotations", kTermAnnotation});
   return KubernetesApi::Service{
       .name = name,
@@ -96,11 +96,11 @@ KubernetesApi::KubernetesApi(const std::string& namespace_name)
 
 KubernetesApi::Result<bool> KubernetesApi::IsReady(const std::string& pod) {
   const auto body = Call("pods/" + pod, "", /*tolerated=*/404);
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   if (!*body) return false;
   const json::Parsed parsed = json::ParseText(**body);
   if (!parsed.error.empty())
-    return tl::unexpected<std::string>("Kubernetes' API answers with no JSON");
+    return std::unexpected<std::string>("Kubernetes' API answers with no JSON");
   if (!JsonTextAt(parsed.node(), {"metadata", "deletionTimestamp"}).empty()) return false;
   const auto conditions = JsonAt(parsed.node(), {"status", "conditions"}, json::Kind::kArray);
   if (!conditions) return false;
@@ -113,7 +113,7 @@ KubernetesApi::Result<bool> KubernetesApi::IsReady(const std::string& pod) {
 
 KubernetesApi::Result<KubernetesApi::Service> KubernetesApi::Read(const std::string& service) {
   const auto body = Call("services/" + service, "", /*tolerated=*/0);
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   return ParseService(service, body->value_or(""));
 }
 
@@ -137,10 +137,10 @@ KubernetesApi::Result<std::optional<KubernetesApi::Service>> KubernetesApi::Diso
 KubernetesApi::Result<std::optional<KubernetesApi::Service>> KubernetesApi::Patch(
     const Service& service, const std::string& patch) {
   const auto body = Call("services/" + service.name, patch, /*tolerated=*/409);
-  if (!body) return tl::unexpected(body.error());
+  if (!body) return std::unexpected(body.error());
   if (!*body) return std::nullopt;
   Result<Service> changed = ParseService(service.name, **body);
-  if (!changed) return tl::unexpected(changed.error());
+  if (!changed) return std::unexpected(changed.error());
   return std::optional(std::move(*changed));
 }
 
@@ -148,9 +148,9 @@ KubernetesApi::Result<std::optional<std::string>> KubernetesApi::Call(const std:
                                                                       const std::string& patch,
                                                                       int tolerated) {
   if (url_.empty())
-    return tl::unexpected<std::string>("KUBERNETES_SERVICE_HOST or its port is not set");
+    return std::unexpected<std::string>("KUBERNETES_SERVICE_HOST or its port is not set");
   const auto token = storage::SystemDisk().ReadAll(kPodTokenFile);
-  if (!token) return tl::unexpected(fmt::format("cannot read {}", kPodTokenFile));
+  if (!token) return std::unexpected(fmt::format("cannot read {}", kPodTokenFile));
   HttpsClient::Request request{
       .url = url_ + object,
       .headers = {fmt::format("Authorization: Bearer {}", base::Trim(*token)),
@@ -162,13 +162,13 @@ KubernetesApi::Result<std::optional<std::string>> KubernetesApi::Call(const std:
     request.headers.emplace_back("Content-Type: application/merge-patch+json");
   }
   auto response = client_.Send(request);
-  if (!response) return tl::unexpected("Kubernetes' API cannot be reached: " + response.error());
+  if (!response) return std::unexpected("Kubernetes' API cannot be reached: " + response.error());
   if (response->status == 200) return std::optional(std::move(response->body));
   if (response->status == tolerated) return std::nullopt;
   const json::Parsed status = json::ParseText(response->body);
   const std::string message = status.error.empty() ? JsonTextAt(status.node(), {"message"}) : "";
-  return tl::unexpected(fmt::format("Kubernetes' API answers {} to {} {}: {}", response->status,
-                                    request.method, object, JsonQuoted(message.substr(0, 500))));
+  return std::unexpected(fmt::format("Kubernetes' API answers {} to {} {}: {}", response->status,
+                                     request.method, object, JsonQuoted(message.substr(0, 500))));
 }
 
 }  // namespace server

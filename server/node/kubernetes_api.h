@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "server/platform/io/https_client.h"
 
@@ -15,7 +15,7 @@ namespace server {
 class KubernetesApi {
  public:
   template <typename Value>
-  using Result = tl::expected<Value, std::string>;
+  using Result = std::expected<Value, std::string>;
 
   struct Selection {
     std::string pod;    // Empty: all pods.

@@ -179,11 +179,11 @@ std::string LiveConfig::Get(const std::vector<std::string>& patterns, int resp_v
   return reply;
 }
 
-tl::expected<void, std::string> LiveConfig::Set(const ConfigApi::Pairs& pairs) {
+std::expected<void, std::string> LiveConfig::Set(const ConfigApi::Pairs& pairs) {
   const std::vector<std::string_view> flat = Flatten(pairs);
   const Config before = config_;
   if (const Config::SetResult result = config_.Set(flat); !result)
-    return tl::unexpected(result.error());
+    return std::unexpected(result.error());
   std::string refusal = SystemRefusal(before.settings(), settings());
   if (std::string why; refusal.empty() && TouchesTls(flat) && !certificates_.Load(why))
     refusal = TlsRefusal(flat[0], why);
@@ -195,20 +195,20 @@ tl::expected<void, std::string> LiveConfig::Set(const ConfigApi::Pairs& pairs) {
   }
   if (SetsOomScore(before.settings(), settings())) (void)oom_score_.Apply(before.settings());
   config_ = before;
-  return tl::unexpected(refusal);
+  return std::unexpected(refusal);
 }
 
-tl::expected<SettingValues, std::string> LiveConfig::Try(const ConfigApi::Pairs& pairs) {
+std::expected<SettingValues, std::string> LiveConfig::Try(const ConfigApi::Pairs& pairs) {
   const std::vector<std::string_view> flat = Flatten(pairs);
   Config changed = config_;
   const Config::SetResult named = changed.Set(flat);
-  if (!named) return tl::unexpected(named.error());
+  if (!named) return std::unexpected(named.error());
   const Settings& now = changed.settings();
   const std::string refusal = SystemRefusal(settings(), now);
   if (SetsOomScore(settings(), now)) (void)oom_score_.Apply(settings());
-  if (!refusal.empty()) return tl::unexpected(refusal);
+  if (!refusal.empty()) return std::unexpected(refusal);
   if (std::string why; TouchesTls(flat) && TlsContext::IsWanted(now) && !TlsContext::Make(now, why))
-    return tl::unexpected(TlsRefusal(flat[0], why));
+    return std::unexpected(TlsRefusal(flat[0], why));
   SettingValues values;
   for (const Setting* setting : *named) values.emplace(setting->name, FormatExactly(*setting, now));
   return values;
@@ -271,7 +271,7 @@ void LiveConfig::ReadAvailableMemory() {
   Publish();
 }
 
-tl::expected<void, std::string> LiveConfig::Rewrite() {
+std::expected<void, std::string> LiveConfig::Rewrite() {
   const Settings& settings = config_.settings();
   if (settings.aclfile.empty() && !settings.cluster_enabled) {
     auto lines = users_.Lines(settings.requirepass);

@@ -60,12 +60,12 @@ class LiveConfig {
   // Returns a RESP reply. The values in `in_force` replace the configured ones.
   std::string Get(const std::vector<std::string>& patterns, int resp_version,
                   const std::map<std::string, std::string>& in_force) const;
-  tl::expected<void, std::string> Rewrite();  // A failure has the text of the error reply.
+  std::expected<void, std::string> Rewrite();  // A failure has the text of the error reply.
   // Applies all pairs, or none and returns the text of the error reply.
-  tl::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);
+  std::expected<void, std::string> Set(const ConfigApi::Pairs& pairs);
 
   // Checks the pairs as Set does, and changes nothing. Returns the values that would result.
-  tl::expected<SettingValues, std::string> Try(const ConfigApi::Pairs& pairs);
+  std::expected<SettingValues, std::string> Try(const ConfigApi::Pairs& pairs);
 
   // See Config::Adopt. The node logs a value that it cannot use, and keeps the one that it has.
   using SharedChanges = std::map<std::string, std::optional<std::string>>;

@@ -48,7 +48,7 @@ class OfflineReplica final : HostOwner, Executor, raft::Transport {
 
  private:
   void Fail(storage::Code code, const std::string& what) {
-    result_.emplace(tl::unexpected(storage::Error{code, what}));
+    result_.emplace(std::unexpected(storage::Error{code, what}));
   }
   void RunJobs() {
     for (; !jobs_.empty(); jobs_.pop_front()) jobs_.front()();

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kCopiedPieceBytes = 256 << 10;
 
 storage::Status NotCopied(storage::Code code, std::string why) {
-  return tl::unexpected(storage::Error{code, std::move(why)});
+  return std::unexpected(storage::Error{code, std::move(why)});
 }
 
 storage::Status WritePending(storage::SharedLog& log, bool sync) {
@@ -68,7 +68,7 @@ class LogCopier {
   storage::Status Open(uint32_t index) {
     options_.shard = index;
     auto log = storage::OpenLog(directory_, disk_, index, options_, nullptr);
-    if (!log) return tl::unexpected(log.error());
+    if (!log) return std::unexpected(log.error());
     // The next Open may report only the loss, and not its cause.
     for (const storage::Error& damage : (*log)->damage())
       logging::Error("log {}: {}", index, damage.what);
@@ -159,7 +159,7 @@ class LogCopier {
       const std::vector<raft::Entry> entries = from.Read(partition, next, kCopiedPieceBytes);
       if (entries.empty()) {
         assert(from.read_error());  // Recovery has found the entry.
-        return tl::unexpected(*from.read_error());
+        return std::unexpected(*from.read_error());
       }
       to.AppendEntries(partition, entries);
       if (storage::Status status = WritePending(to, /*sync=*/false); !status) return status;
@@ -181,7 +181,7 @@ class LogCopier {
 storage::Status RemoveSurplusLogs(storage::DataDirectory& directory, storage::Disk& disk) {
   const auto names = disk.List(directory.path() + "/wal");
   if (!names && names.error().code == storage::Code::kNotFound) return {};
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   for (const std::string& name : *names) {
     const auto index = base::ParseNumber<uint32_t>(name.substr(name.find('-') + 1));
     if (!index || *index < directory.meta().logs) continue;

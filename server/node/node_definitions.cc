@@ -216,7 +216,7 @@ void NodeDefinitions::SaveCopy(const std::string& copy) {
   const auto save = [&]() -> storage::Status {
     storage::SystemDisk().MakePrivate(path + ".tmp", storage::Disk::IfAbsent::kCreate);
     auto file = storage_.disk().CreatePreallocated(path + ".tmp", bytes.size());
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     if (storage::Status status = (*file)->WriteAt(0, bytes); !status) return status;
     if (storage::Status status = (*file)->SyncData(); !status) return status;
     return storage_.disk().Rename(path + ".tmp", path);

@@ -114,13 +114,13 @@ bool NodeStorage::OpenStore() {
   const auto open_store = [&]() -> storage::Result<storage::CheckpointStore::Opened> {
     if (MayOnlyRead(settings_)) {
       auto store = storage::OpenUnwritableStore(directory, "the data directory cannot be written");
-      if (!store) return tl::unexpected(store.error());
+      if (!store) return std::unexpected(store.error());
       return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
     }
     const storage::CheckpointStore::Options options{.memory = shards_.shared().memory.pool};
     if (has_peers) return storage::CheckpointStore::OpenOrReplace(directory, options);
     auto store = storage::CheckpointStore::Open(directory, options);
-    if (!store) return tl::unexpected(store.error());
+    if (!store) return std::unexpected(store.error());
     return storage::CheckpointStore::Opened{.store = std::move(*store), .replaced = {}};
   };
   auto opened = open_store();
@@ -245,7 +245,7 @@ bool NodeStorage::ConvertLogs() {
     if (log) DropStrays(**log, index, changed.logs);
     const storage::Status status =
         log ? ConvertLog(settings_, self_, *disk_, **log, *store_, shards_.shared().memory.pool)
-            : storage::Status(tl::unexpected(log.error()));
+            : storage::Status(std::unexpected(log.error()));
     if (!status) {
       logging::Error("cannot change to 'appendonly no' without losing log {}: {}", index,
                      status.error().what);

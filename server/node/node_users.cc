@@ -37,7 +37,7 @@ storage::Status ReplaceFile(const std::string& path, std::string_view text) {
   disk.MakePrivate(temporary, storage::Disk::IfAbsent::kCreate);
   const auto file = disk.CreatePreallocated(temporary, 0);
   storage::Status status =
-      file ? (*file)->WriteAt(0, text) : storage::Status(tl::unexpected(file.error()));
+      file ? (*file)->WriteAt(0, text) : storage::Status(std::unexpected(file.error()));
   if (status) status = (*file)->SyncData();
   if (status) status = disk.Rename(temporary, path);
   if (!status) (void)disk.Remove(temporary);
@@ -213,7 +213,7 @@ DefinitionChanges NodeUsers::Edited(const DefinitionSet& present,
   const acl::Users before = users;
   if (std::string error = edit(users); !error.empty()) {
     users = before;
-    if (!EditWithRemoved(users, edit)) return tl::unexpected(std::move(error));
+    if (!EditWithRemoved(users, edit)) return std::unexpected(std::move(error));
   }
   std::vector<DefinitionChange> changes;
   for (const auto& [name, user] : users.Without(before))

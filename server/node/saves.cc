@@ -96,8 +96,8 @@ storage::Result<uint64_t> WriteDump(CheckpointReaders checkpoints, const ExportO
   if (progress.missing_keys != 0) {  // The last whole file may have those keys.
     const std::string path = location.path + ".incomplete";
     if (const storage::Status status = file.RenameTo(path); !status)
-      return tl::unexpected(status.error());
-    return tl::unexpected(storage::Error{
+      return std::unexpected(status.error());
+    return std::unexpected(storage::Error{
         storage::Code::kCorrupt,
         "the file is kept as " + path + ", because " + DescribeMissingKeys(progress)});
   }
@@ -109,7 +109,7 @@ storage::Result<uint64_t> WriteDump(CheckpointReaders checkpoints, const ExportO
     status = storage::WriteSmallFile(record, storage::ReadSmallFile(record) + fingerprint);
   if (status) status = file.RenameTo(location.path);
   if (status) status = storage::WriteSmallFile(record, fingerprint);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return size;
 }
 
@@ -202,12 +202,13 @@ std::string Saves::FindOutdated(Shard& shard, const Contents& contents) {
 }
 
 // An incomplete file must not replace the last backup of a node that has lost replicas.
-tl::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
+std::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
     const std::vector<Contents>& contents, const discovery::PartitionMap& before) const {
-  if (progress_.cancelled) return tl::unexpected(std::string("writing the RDB file was cancelled"));
+  if (progress_.cancelled)
+    return std::unexpected(std::string("writing the RDB file was cancelled"));
   std::set<uint32_t> begun;
   for (const Contents& shard : contents) {
-    if (!shard.error.empty()) return tl::unexpected(shard.error);
+    if (!shard.error.empty()) return std::unexpected(shard.error);
     for (const auto& [id, index] : shard.partitions) begun.insert(id);
   }
   const ShardState& state = shards_[0].state();
@@ -219,15 +220,15 @@ tl::expected<std::vector<uint32_t>, std::string> Saves::PartitionsToSave(
         placement != nullptr && std::ranges::count(placement->replicas, state.topology->self) != 0;
     // A partition that has got its first slots meanwhile is checked by its checkpoint's epoch.
     if (is_placed && !begun.contains(id) && before.EpochOf(id) == state.partition_map.EpochOf(id))
-      return tl::unexpected(BeingRestored(id));
+      return std::unexpected(BeingRestored(id));
     if (is_placed || begun.contains(id)) partitions.push_back(id);
   }
-  if (partitions.empty() && settings_.one_redis()) return tl::unexpected(std::string(kNoReplica));
+  if (partitions.empty() && settings_.one_redis()) return std::unexpected(std::string(kNoReplica));
   return partitions;
 }
 
 void Saves::WriteFile(const ChoosePartitions& choose, const Done& done) {
-  const auto write = [this, done](const tl::expected<CheckpointSet, std::string>& set) {
+  const auto write = [this, done](const std::expected<CheckpointSet, std::string>& set) {
     if (!set) return done(set.error());
     progress_.keys = 0;
     for (const auto& reader : *set->readers) total_keys_ += reader->info().keys;

@@ -71,7 +71,7 @@ class Saves {
                        const Maintenance::OnCheckpointed& done);
   static std::string FindOutdated(Shard& shard, const Contents& contents);
   void Run(Cause cause, const Done& done);
-  tl::expected<std::vector<uint32_t>, std::string> PartitionsToSave(
+  std::expected<std::vector<uint32_t>, std::string> PartitionsToSave(
       const std::vector<Contents>& contents, const discovery::PartitionMap& before) const;
   void WriteFile(const ChoosePartitions& choose, const Done& done);
   void OnEnded(bool ok, bool counts);

@@ -140,10 +140,10 @@ void SharedSettings::Set(const ConfigApi::Pairs& pairs, bool whole_cluster, cons
         if (shared.empty() || !changes) return changes;
         // A value may build on the one before, as that of client-output-buffer-limit does.
         const auto values = config_.Try(shared);
-        if (!values) return tl::unexpected(values.error());
+        if (!values) return std::unexpected(values.error());
         for (const auto& [name, value] : *values) {
           if (value.size() > kValueBytesMax)
-            return tl::unexpected(ConfigSetError(name, "the value is too long to be shared"));
+            return std::unexpected(ConfigSetError(name, "the value is too long to be shared"));
           changes->push_back(commands::ShareValue(name, value));
         }
         return changes;

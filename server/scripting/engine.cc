@@ -55,11 +55,11 @@ void Engine::Eval(Call& call, Given given, bool may_write) {
   if (script->entry->evicted) DropEvicted();
 }
 
-tl::expected<std::string, std::string> Engine::Load(std::string_view source,
-                                                    base::BudgetRef budget) {
+std::expected<std::string, std::string> Engine::Load(std::string_view source,
+                                                     base::BudgetRef budget) {
   FollowLibrary();
   const Found found = FindBySource(source, Library::Origin::kLoad, budget);
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   const Library::Entry& entry = *(*found)->entry;
   if (!entry.loaded) library_.Add(entry.digest, entry.source);  // EVAL has cached it.
   return entry.digest;
@@ -72,7 +72,7 @@ Engine::Found Engine::FindBySource(std::string_view source, Library::Origin orig
     DropEvicted();
   }
   if (!base::MayAllocate(budget, base::MemoryUse::kWork, source.size()))
-    return tl::unexpected(std::string(commands::kNoMemoryForCommand));
+    return std::unexpected(std::string(commands::kNoMemoryForCommand));
   return Add(std::make_shared<const std::string>(source), origin, budget);
 }
 
@@ -88,16 +88,16 @@ Engine::Found Engine::FindByDigest(std::string_view digest, base::BudgetRef budg
     // The library may hold an invalid source, from an EVAL that this node has only forwarded.
     if (added || added.error().ends_with("not enough memory")) return added;
   }
-  return tl::unexpected(std::string(kNoScript));
+  return std::unexpected(std::string(kNoScript));
 }
 
 Engine::Found Engine::Add(Library::Source source, Library::Origin origin, base::BudgetRef budget) {
-  const tl::expected<Shebang, std::string> shebang = ReadShebang(*source);
-  if (!shebang) return tl::unexpected("ERR " + shebang.error());
-  const tl::expected<int, std::string> function =
+  const std::expected<Shebang, std::string> shebang = ReadShebang(*source);
+  if (!shebang) return std::unexpected("ERR " + shebang.error());
+  const std::expected<int, std::string> function =
       interpreter_.Compile(std::string_view(*source).substr(shebang->size), "@user_script", budget);
   if (!function)
-    return tl::unexpected("ERR Error compiling script (new function): " + function.error());
+    return std::unexpected("ERR Error compiling script (new function): " + function.error());
   const Digest digest(*source);
   auto script = std::make_unique<Script>(
       Script{library_.Add(digest.hex(), std::move(source), origin), shebang->flags, *function});

@@ -5,10 +5,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <unordered_map>
 
 #include "base/memory_budget.h"
@@ -35,7 +35,7 @@ class Engine {
   void Eval(Call& call, Given given, bool may_write);
 
   // SCRIPT LOAD. Returns the digest, or the compilation error.
-  tl::expected<std::string, std::string> Load(std::string_view source, base::BudgetRef budget);
+  std::expected<std::string, std::string> Load(std::string_view source, base::BudgetRef budget);
 
   // An engine runs one script at a time, so a script that waits for other nodes needs its own.
   std::unique_ptr<Engine> NewSibling();
@@ -54,7 +54,7 @@ class Engine {
     int function = 0;  // In the interpreter.
   };
 
-  using Found = tl::expected<const Script*, std::string>;
+  using Found = std::expected<const Script*, std::string>;
 
   Found FindBySource(std::string_view source, Library::Origin origin, base::BudgetRef budget);
   Found FindByDigest(std::string_view digest, base::BudgetRef budget);

@@ -14,7 +14,7 @@
 namespace server::scripting {
 namespace {
 
-tl::unexpected<std::string> Fault(std::string what) { return tl::unexpected(std::move(what)); }
+std::unexpected<std::string> Fault(std::string what) { return std::unexpected(std::move(what)); }
 
 constexpr uint8_t kLibrary = 245;
 
@@ -61,7 +61,7 @@ bool IsFunctionName(std::string_view name) {
   });
 }
 
-tl::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code) {
+std::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code) {
   if (!code.starts_with("#!")) return Fault("ERR Missing library metadata");
   const size_t end = code.find('\n');
   if (end == std::string_view::npos) return Fault("ERR Invalid library metadata");
@@ -97,22 +97,22 @@ std::string EncodeFunctions(const FunctionSet& functions) {
   return payload;
 }
 
-tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
-                                                                    base::BudgetRef budget) {
+std::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
+                                                                     base::BudgetRef budget) {
   const auto opened = storage::rdb::OpenPayload(payload);
   if (!opened) {
-    return tl::unexpected(std::string("ERR DUMP payload version or checksum are wrong"));
+    return std::unexpected(std::string("ERR DUMP payload version or checksum are wrong"));
   }
   std::vector<std::string> codes;
   storage::rdb::Reader reader(opened->value);
   reader.set_budget(budget, base::MemoryUse::kWork);
   while (!reader.rest().empty()) {
     if (reader.Take<uint8_t>() != kLibrary) {
-      return tl::unexpected(std::string("ERR given type is not a function"));
+      return std::unexpected(std::string("ERR given type is not a function"));
     }
     codes.push_back(reader.TakeString());
-    if (reader.lacks_memory()) return tl::unexpected(std::string(commands::kNoMemoryForCommand));
-    if (!reader.ok()) return tl::unexpected(std::string("ERR Failed loading library payload"));
+    if (reader.lacks_memory()) return std::unexpected(std::string(commands::kNoMemoryForCommand));
+    if (!reader.ok()) return std::unexpected(std::string("ERR Failed loading library payload"));
   }
   return codes;
 }

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,7 +13,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -50,7 +50,7 @@ struct LibraryHeader {
   std::string name;
   size_t size = 0;  // Excludes the line break.
 };
-tl::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code);
+std::expected<LibraryHeader, std::string> ReadLibraryHeader(std::string_view code);
 
 // Validates the name of a library or function.
 bool IsFunctionName(std::string_view name);
@@ -64,8 +64,8 @@ inline constexpr std::string_view kBadFunctionName =
 //   then the footer of storage/rdb/payload.h
 std::string EncodeFunctions(const FunctionSet& functions);
 // Returns the sources, or an error reply's text. `payload` is untrusted.
-tl::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
-                                                                    base::BudgetRef budget);
+std::expected<std::vector<std::string>, std::string> DecodeFunctions(std::string_view payload,
+                                                                     base::BudgetRef budget);
 
 // This node's current functions, shared by all its threads.
 class FunctionStore {

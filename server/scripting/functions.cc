@@ -29,13 +29,13 @@ void Functions::Call(server::Call& call, bool may_write) {
         interpreter_);
 }
 
-tl::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view code,
-                                                              std::chrono::milliseconds limit,
-                                                              base::BudgetRef budget) {
-  const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(code);
-  if (!header) return tl::unexpected(header.error());
+std::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view code,
+                                                               std::chrono::milliseconds limit,
+                                                               base::BudgetRef budget) {
+  const std::expected<LibraryHeader, std::string> header = ReadLibraryHeader(code);
+  if (!header) return std::unexpected(header.error());
   auto registered = interpreter_.Load(code.substr(header->size), limit, budget);
-  if (!registered) return tl::unexpected(std::move(registered.error()));
+  if (!registered) return std::unexpected(std::move(registered.error()));
   auto library = std::make_shared<FunctionLibrary>();
   library->name = header->name;
   library->code = code;
@@ -44,7 +44,7 @@ tl::expected<FunctionLibraryPtr, std::string> Functions::Read(std::string_view c
     library->functions.push_back(std::move(one.function));
   }
   if (library->functions.empty()) {
-    return tl::unexpected(std::string("ERR No functions registered"));
+    return std::unexpected(std::string("ERR No functions registered"));
   }
   std::ranges::sort(library->functions, {}, &Function::name);
   return library;
@@ -77,7 +77,7 @@ void Functions::Forget(const FunctionLibraryPtr& library) {
 }
 
 void Functions::Load(const FunctionLibraryPtr& library) {
-  const tl::expected<LibraryHeader, std::string> header = ReadLibraryHeader(library->code);
+  const std::expected<LibraryHeader, std::string> header = ReadLibraryHeader(library->code);
   if (!header) return;
   // The library has loaded before. Allow more time, because this thread may be busier.
   auto registered = interpreter_.Load(std::string_view(library->code).substr(header->size),

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <unordered_map>
 
 #include "server/scripting/function_set.h"
@@ -25,9 +25,9 @@ class Functions {
   void Call(server::Call& call, bool may_write);
 
   // Returns the library that the code registers, or an error reply's text. See Interpreter::Load.
-  tl::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
-                                                     std::chrono::milliseconds limit,
-                                                     base::BudgetRef budget);
+  std::expected<FunctionLibraryPtr, std::string> Read(std::string_view code,
+                                                      std::chrono::milliseconds limit,
+                                                      base::BudgetRef budget);
 
   void OnSuspended() { interpreter_.OnSuspended(); }
   const FunctionStore& store() const { return store_; }

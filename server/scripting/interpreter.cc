@@ -153,16 +153,16 @@ void Interpreter::EndWork(size_t bytes_before) {
   state_->memory.SetBudget(base::kUnlimitedMemory, 0);
 }
 
-tl::expected<int, std::string> Interpreter::Compile(std::string_view text, const char* name,
-                                                    base::BudgetRef budget) {
+std::expected<int, std::string> Interpreter::Compile(std::string_view text, const char* name,
+                                                     base::BudgetRef budget) {
   lua_State* lua = state_->lua.get();
   const size_t bytes_before = memory_bytes();
-  tl::expected<int, std::string> function;
+  std::expected<int, std::string> function;
   state_->memory.SetBudget(budget, bytes_before);
   if (scripting::Compile(lua, text, name)) {
     function = luaL_ref(lua, LUA_REGISTRYINDEX);
   } else {
-    function = tl::unexpected(std::string(lua_tostring(lua, -1)));
+    function = std::unexpected(std::string(lua_tostring(lua, -1)));
     lua_pop(lua, 1);
   }
   EndWork(bytes_before);
@@ -263,7 +263,7 @@ void Interpreter::ReplyFailure(const scripting::Run& run) {
   run.call.reply.Error(text);
 }
 
-tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Load(
+std::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Load(
     std::string_view text, std::chrono::milliseconds limit, base::BudgetRef budget) {
   assert(kind_ == Kind::kFunction && run_ == nullptr);
   lua_State* lua = state_->lua.get();
@@ -292,7 +292,7 @@ tl::expected<std::vector<Interpreter::Registered>, std::string> Interpreter::Loa
   EndWork(bytes_before);
   if (error.empty()) return registered;
   for (const Registered& one : registered) Release(one.callback);
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 void Interpreter::CheckLoading(lua_State* lua) const {

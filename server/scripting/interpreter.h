@@ -4,12 +4,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "base/lifetime.h"
@@ -35,8 +35,8 @@ class Interpreter {
   ~Interpreter();
 
   // Returns a reference to the compiled function, or the error.
-  tl::expected<int, std::string> Compile(std::string_view text, const char* name,
-                                         base::BudgetRef budget);
+  std::expected<int, std::string> Compile(std::string_view text, const char* name,
+                                          base::BudgetRef budget);
   void Release(int function);
   void Collect();  // Frees all garbage.
   void Forget();   // Releases all functions.
@@ -47,9 +47,9 @@ class Interpreter {
     Function function;
     int callback = 0;
   };
-  tl::expected<std::vector<Registered>, std::string> Load(std::string_view text,
-                                                          std::chrono::milliseconds limit,
-                                                          base::BudgetRef budget);
+  std::expected<std::vector<Registered>, std::string> Load(std::string_view text,
+                                                           std::chrono::milliseconds limit,
+                                                           base::BudgetRef budget);
 
   // Calls the function and replies with its result. A script gets `keys` and `args` as the globals
   // KEYS and ARGV. A library function gets them as arguments. If it changes its library's

@@ -28,11 +28,13 @@ bool ReadFlags(std::string_view& names, uint32_t& flags) {
   }
 }
 
-tl::unexpected<std::string> BadShebang(std::string what) { return tl::unexpected(std::move(what)); }
+std::unexpected<std::string> BadShebang(std::string what) {
+  return std::unexpected(std::move(what));
+}
 
 }  // namespace
 
-tl::expected<Shebang, std::string> ReadShebang(std::string_view source) {
+std::expected<Shebang, std::string> ReadShebang(std::string_view source) {
   if (!source.starts_with("#!")) return Shebang{};
   const size_t end = source.find('\n');
   if (end == std::string_view::npos) return BadShebang("Invalid script shebang");

@@ -3,9 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 namespace server::scripting {
 
@@ -37,6 +37,6 @@ struct Shebang {
 };
 
 // Parses the first line of an EVAL script.
-tl::expected<Shebang, std::string> ReadShebang(std::string_view source);
+std::expected<Shebang, std::string> ReadShebang(std::string_view source);
 
 }  // namespace server::scripting

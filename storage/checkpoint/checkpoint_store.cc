@@ -36,13 +36,13 @@ class FamilyReader : public CheckpointReader {
     const rocksdb::Slice key(kInfoKey.data(), kInfoKey.size());
     iterator_->Seek(key);
     if (!iterator_->status().ok()) {
-      return tl::unexpected(RocksError(iterator_->status(), what_));
+      return std::unexpected(RocksError(iterator_->status(), what_));
     }
     if (!iterator_->Valid() || iterator_->key() != key) {
-      return tl::unexpected(Error{Code::kNotFound, what_ + " is not there"});
+      return std::unexpected(Error{Code::kNotFound, what_ + " is not there"});
     }
     Result<CheckpointInfo> info = DecodeCheckpointInfo(ViewOf(iterator_->value()));
-    if (!info) return tl::unexpected(Error{info.error().code, what_ + ": " + info.error().what});
+    if (!info) return std::unexpected(Error{info.error().code, what_ + ": " + info.error().what});
     info_ = std::move(*info);
     // Seeking past the end frees the blocks. An export holds a reader for every partition.
     iterator_->Seek("\xff\xff");
@@ -62,9 +62,9 @@ class FamilyReader : public CheckpointReader {
     }
     if (!iterator_->Valid()) {
       if (!iterator_->status().ok()) {
-        return tl::unexpected(RocksError(iterator_->status(), what_));
+        return std::unexpected(RocksError(iterator_->status(), what_));
       }
-      return tl::unexpected(Error{Code::kCorrupt, what_ + " ends without its info"});
+      return std::unexpected(Error{Code::kCorrupt, what_ + " ends without its info"});
     }
     const std::string_view key = ViewOf(iterator_->key());
     if (key == kInfoKey || key.starts_with(kChunkListPrefix)) {
@@ -79,12 +79,12 @@ class FamilyReader : public CheckpointReader {
     std::string wanted;
     EncodeRowKey(wanted, database, hash, key);
     iterator_->Seek(wanted);
-    if (!iterator_->status().ok()) return tl::unexpected(RocksError(iterator_->status(), what_));
+    if (!iterator_->status().ok()) return std::unexpected(RocksError(iterator_->status(), what_));
     std::optional<std::string> value;
     if (iterator_->Valid() && iterator_->key() == wanted) {
       value.emplace();
       for (auto row = FirstPiece();; row = NextPiece()) {
-        if (!row) return tl::unexpected(row.error());
+        if (!row) return std::unexpected(row.error());
         *value += piece_.value;
         if (!piece_.continues) break;
       }
@@ -101,12 +101,12 @@ class FamilyReader : public CheckpointReader {
     const size_t size = iterator_->value().size();
     if (size == 0) chunked_key_ = key;
     const std::optional<CheckpointRow> row = DecodeRowKey(size == 0 ? chunked_key_ : key);
-    if (!row) return tl::unexpected(Error{Code::kCorrupt, what_ + " has a key that is no row's"});
+    if (!row) return std::unexpected(Error{Code::kCorrupt, what_ + " has a key that is no row's"});
     piece_ = *row;
     piece_.size = size;
     if (size != 0) return NextPiece();
     const Result<uint64_t> chunked_size = chunks_.Begin(*iterator_, piece_, what_);
-    if (!chunked_size) return tl::unexpected(chunked_size.error());
+    if (!chunked_size) return std::unexpected(chunked_size.error());
     piece_.size = *chunked_size;
     if (piece_.size == 0) return row;
     return NextPiece();
@@ -119,7 +119,7 @@ class FamilyReader : public CheckpointReader {
       piece_.value = ViewOf(iterator_->value()).substr(piece_.offset, kCheckpointPieceBytes);
     } else {
       const Result<std::string_view> chunk = chunks_.Next(*iterator_, what_);
-      if (!chunk) return tl::unexpected(chunk.error());
+      if (!chunk) return std::unexpected(chunk.error());
       piece_.value = *chunk;
     }
     piece_.continues = piece_.offset + piece_.value.size() < piece_.size;
@@ -150,32 +150,32 @@ class RocksCheckpointStore : public CheckpointStore {
     const Result<std::unique_ptr<CheckpointReader>> reader = NewReader(partition);
     if (reader) return std::optional((*reader)->info());
     if (reader.error().code == Code::kNotFound) return std::optional<CheckpointInfo>();
-    return tl::unexpected(reader.error());
+    return std::unexpected(reader.error());
   }
 
   Result<std::unique_ptr<CheckpointWriter>> NewWriter(PartitionId partition, Kind kind) override {
     const std::optional<Error> damage = database_->DamageOf(partition);
-    if (damage && kind == Kind::kIncremental) return tl::unexpected(*damage);
+    if (damage && kind == Kind::kIncremental) return std::unexpected(*damage);
     const uint64_t number = next_writer_.fetch_add(1, std::memory_order_relaxed);
     std::string stem =
         staging_ + "/partition-" + std::to_string(partition) + "-" + std::to_string(number);
     auto writer = std::make_unique<SstCheckpointWriter>(*database_, partition, kind,
                                                         std::move(stem), options_);
-    if (Status status = writer->Begin(); !status) return tl::unexpected(status.error());
+    if (Status status = writer->Begin(); !status) return std::unexpected(status.error());
     return writer;
   }
 
   Result<std::unique_ptr<CheckpointReader>> NewReader(PartitionId partition) override {
     if (const std::optional<Error> damage = database_->DamageOf(partition)) {
-      return tl::unexpected(*damage);
+      return std::unexpected(*damage);
     }
     std::shared_ptr<CheckpointFamily> family = database_->Find(partition);
     if (!family) {
-      return tl::unexpected(
+      return std::unexpected(
           Error{Code::kNotFound, "partition " + std::to_string(partition) + " has no checkpoint"});
     }
     auto reader = std::make_unique<FamilyReader>(std::move(family), partition);
-    if (Status status = reader->Begin(); !status) return tl::unexpected(status.error());
+    if (Status status = reader->Begin(); !status) return std::unexpected(status.error());
     return reader;
   }
 
@@ -193,11 +193,11 @@ Result<std::unique_ptr<CheckpointStore>> CheckpointStore::Open(const std::string
   Disk& disk = SystemDisk();
   // Next to the database, so that files can be moved into it.
   const std::string staging = directory + "/staging";
-  if (Status status = disk.MakeDirectory(staging); !status) return tl::unexpected(status.error());
-  if (Status status = RemoveFiles(disk, staging); !status) return tl::unexpected(status.error());
+  if (Status status = disk.MakeDirectory(staging); !status) return std::unexpected(status.error());
+  if (Status status = RemoveFiles(disk, staging); !status) return std::unexpected(status.error());
 
   Result<std::unique_ptr<CheckpointDatabase>> database = CheckpointDatabase::Open(directory);
-  if (!database) return tl::unexpected(database.error());
+  if (!database) return std::unexpected(database.error());
   return std::make_unique<RocksCheckpointStore>(std::move(*database), staging, options);
 }
 
@@ -205,7 +205,7 @@ Result<std::unique_ptr<CheckpointStore>> CheckpointStore::OpenReadOnly(
     const std::string& directory) {
   Result<std::unique_ptr<CheckpointDatabase>> database =
       CheckpointDatabase::OpenReadOnly(directory);
-  if (!database) return tl::unexpected(database.error());
+  if (!database) return std::unexpected(database.error());
   return std::make_unique<RocksCheckpointStore>(std::move(*database), "",
                                                 Options{.memory = base::kUnlimitedMemory});
 }
@@ -221,11 +221,11 @@ Result<CheckpointStore::Opened> CheckpointStore::OpenOrReplace(const std::string
     std::filesystem::remove_all(aside, error);
     Disk& disk = SystemDisk();
     if (Status status = disk.Rename(directory, aside); !status) {
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
     }
     store = Open(directory, options);
   }
-  if (!store) return tl::unexpected(store.error());
+  if (!store) return std::unexpected(store.error());
   opened.store = std::move(*store);
   return opened;
 }

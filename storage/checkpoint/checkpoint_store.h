@@ -69,7 +69,7 @@ class CheckpointWriter {
   // Several threads may call it at once, for ranges that do not overlap.
   using Fill = base::FunctionRef<Status(CheckpointWriter& part)>;
   virtual Status WritePart(Fill /*fill*/) {
-    return tl::unexpected(Error{Code::kInvalid, "this store writes no parts"});
+    return std::unexpected(Error{Code::kInvalid, "this store writes no parts"});
   }
   // Closes and syncs the files. Nothing is visible yet.
   virtual Status Finish(const CheckpointInfo& info) = 0;
@@ -89,7 +89,7 @@ class CheckpointReader {
   // Returns the whole value of one row, or nullopt if there is none. Call it before Next.
   virtual Result<std::optional<std::string>> Find(int /*database*/, uint64_t /*hash*/,
                                                   std::string_view /*key*/) {
-    return tl::unexpected(Error{Code::kInvalid, "this checkpoint is read only in order"});
+    return std::unexpected(Error{Code::kInvalid, "this checkpoint is read only in order"});
   }
 };
 

@@ -143,7 +143,7 @@ std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
 }
 
 Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
-  const auto corrupt = tl::unexpected(Error{Code::kCorrupt, "damaged checkpoint info"});
+  const auto corrupt = std::unexpected(Error{Code::kCorrupt, "damaged checkpoint info"});
   if (bytes.size() < 16) return corrupt;
   const std::string_view body = bytes.substr(0, bytes.size() - 8);
   if (GetBigEndian(bytes.substr(body.size())) != XXH3_64bits(body.data(), body.size())) {
@@ -152,9 +152,9 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   Numbers numbers(body);
   const uint64_t version = numbers.Next();
   if (version < kInfoVersion || version > kInfoVersionWithNewerRows) {
-    return tl::unexpected(Error{Code::kInvalid, "checkpoint format version " +
-                                                    std::to_string(version) +
-                                                    " is not one that this program knows"});
+    return std::unexpected(Error{Code::kInvalid, "checkpoint format version " +
+                                                     std::to_string(version) +
+                                                     " is not one that this program knows"});
   }
   CheckpointInfo info;
   info.snapshot.last.term = numbers.Next();

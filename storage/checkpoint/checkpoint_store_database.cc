@@ -164,27 +164,27 @@ Status CheckpointFamily::Ingest(const std::vector<std::string>& files) {
       status = database_->IngestExternalFile(handle_, files, options);
     }
   }
-  if (!status.ok()) return tl::unexpected(RocksError(status, "ingest " + files.front()));
+  if (!status.ok()) return std::unexpected(RocksError(status, "ingest " + files.front()));
   return {};
 }
 
 Status CheckpointFamily::Drop() const {
   const rocksdb::Status status = database_->DropColumnFamily(handle_);
-  if (!status.ok()) return tl::unexpected(RocksError(status, "drop " + handle_->GetName()));
+  if (!status.ok()) return std::unexpected(RocksError(status, "drop " + handle_->GetName()));
   return {};
 }
 
 Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::Open(const std::string& directory) {
   std::unique_ptr<CheckpointDatabase> opened(new CheckpointDatabase(directory, MakeOptions()));
-  if (Status status = opened->CheckCurrentFile(); !status) return tl::unexpected(status.error());
-  if (Status status = opened->CheckSpace(); !status) return tl::unexpected(status.error());
+  if (Status status = opened->CheckCurrentFile(); !status) return std::unexpected(status.error());
+  if (Status status = opened->CheckSpace(); !status) return std::unexpected(status.error());
   Status status = opened->OpenFamilies(Mode::kStrict);
   if (!status && status.error().code == Code::kCorrupt) {
     // One bad file must not take all partitions with it.
     opened.reset(new CheckpointDatabase(directory, MakeOptions()));
     status = opened->OpenFamilies(Mode::kLenient);
   }
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   ReserveManifest(directory);  // Reads need no space.
   return opened;
 }
@@ -192,9 +192,9 @@ Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::Open(const std::
 Result<std::unique_ptr<CheckpointDatabase>> CheckpointDatabase::OpenReadOnly(
     const std::string& directory) {
   std::unique_ptr<CheckpointDatabase> opened(new CheckpointDatabase(directory, MakeOptions()));
-  if (Status status = opened->CheckCurrentFile(); !status) return tl::unexpected(status.error());
+  if (Status status = opened->CheckCurrentFile(); !status) return std::unexpected(status.error());
   if (Status status = opened->OpenFamilies(Mode::kReadOnly); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   return opened;
 }
@@ -205,7 +205,7 @@ Status CheckpointDatabase::CheckCurrentFile() const {
   if (std::filesystem::exists(directory_ + "/CURRENT", error)) return {};
   for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
     if (entry.path().extension() != ".sst") continue;
-    return tl::unexpected(Error{Code::kCorrupt, "open " + directory_ + ": CURRENT is missing"});
+    return std::unexpected(Error{Code::kCorrupt, "open " + directory_ + ": CURRENT is missing"});
   }
   return {};
 }
@@ -219,7 +219,7 @@ Status CheckpointDatabase::CheckSpace() {
   const uint64_t available = std::filesystem::space(directory_, error).available;
   const bool has_space = error || available >= kBytes + Partitions().size() * kBytesAFamily;
   if (has_space && (!database_ || ReserveManifest(directory_))) return {};
-  return tl::unexpected(
+  return std::unexpected(
       Error{Code::kNoSpace, directory_ + ": " + std::to_string(available) + " bytes are left"});
 }
 
@@ -277,7 +277,7 @@ Status CheckpointDatabase::OpenFamilies(Mode mode) {
   std::vector<std::string> names;
   const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies(options_, directory_, &names);
   if (!listed.ok() && !listed.IsPathNotFound() && !listed.IsNotFound()) {
-    return tl::unexpected(RocksError(listed, "open " + directory_));
+    return std::unexpected(RocksError(listed, "open " + directory_));
   }
   if (names.empty()) names = {rocksdb::kDefaultColumnFamilyName};
   std::sort(names.begin(), names.end(), [](const std::string& a, const std::string& b) {
@@ -292,7 +292,7 @@ Status CheckpointDatabase::OpenFamilies(Mode mode) {
       mode == Mode::kReadOnly
           ? rocksdb::DB::OpenForReadOnly(options_, directory_, descriptors, &handles, &raw)
           : rocksdb::DB::Open(options_, directory_, descriptors, &handles, &raw);
-  if (!status.ok()) return tl::unexpected(RocksError(status, "open " + directory_));
+  if (!status.ok()) return std::unexpected(RocksError(status, "open " + directory_));
   database_.reset(raw);
 
   std::vector<std::shared_ptr<CheckpointFamily>> superseded;
@@ -335,7 +335,7 @@ Result<std::shared_ptr<CheckpointFamily>> CheckpointDatabase::Create(PartitionId
   const std::string name = FamilyName(partition, generation);
   rocksdb::ColumnFamilyHandle* handle = nullptr;
   const rocksdb::Status status = database_->CreateColumnFamily(options_, name, &handle);
-  if (!status.ok()) return tl::unexpected(RocksError(status, "create " + directory_ + " " + name));
+  if (!status.ok()) return std::unexpected(RocksError(status, "create " + directory_ + " " + name));
   return std::make_shared<CheckpointFamily>(database_, handle, generation);
 }
 
@@ -353,7 +353,7 @@ Status CheckpointDatabase::Replace(PartitionId partition, const std::vector<std:
   const std::shared_ptr<CheckpointFamily> old = Find(partition);
   Result<std::shared_ptr<CheckpointFamily>> fresh =
       Create(partition, old ? old->generation() + 1 : 0);
-  if (!fresh) return tl::unexpected(fresh.error());
+  if (!fresh) return std::unexpected(fresh.error());
   if (Status status = (*fresh)->Ingest(files); !status) {
     // If this fails too, the next start drops the family, which holds no checkpoint.
     if (Status dropped = (*fresh)->Drop(); !dropped) return dropped;

@@ -13,11 +13,11 @@ namespace storage {
 namespace {
 
 Status FailedAt(const char* failpoint) {
-  return tl::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
+  return std::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
 }
 
 Status MissingPiece() {
-  return tl::unexpected(Error{Code::kInvalid, "a checkpoint lacks a piece of a value"});
+  return std::unexpected(Error{Code::kInvalid, "a checkpoint lacks a piece of a value"});
 }
 
 // Clients cannot create a key that fails this, but it may stem from a larger node or from Redis.
@@ -52,8 +52,8 @@ Status SstCheckpointWriter::Begin() {
 Status SstCheckpointWriter::Put(const CheckpointRow& row) {
   if (row.offset == 0 && !MayWriteKey(row.key, options_.memory)) {
     return Note(
-        tl::unexpected(Error{Code::kNoMemory, "the server lacks the memory to store a key of " +
-                                                  std::to_string(row.key.size()) + " bytes"}));
+        std::unexpected(Error{Code::kNoMemory, "the server lacks the memory to store a key of " +
+                                                   std::to_string(row.key.size()) + " bytes"}));
   }
   if (Status status = MoveTo(row); !status) return Note(status);
   return Note(WritePiece(row));
@@ -102,7 +102,7 @@ Status SstCheckpointWriter::CheckWholeFits(size_t size) const {
   if (size <= kWholeBytesMax &&
       base::MayAllocate(options_.memory, base::MemoryUse::kUpkeep, kCopies * size))
     return {};
-  return tl::unexpected(
+  return std::unexpected(
       Error{Code::kInvalid, "a value of at least " + std::to_string(size) +
                                 " bytes is too large to be stored whole, and it cannot be cut "
                                 "because another large key has the same hash"});
@@ -111,7 +111,7 @@ Status SstCheckpointWriter::CheckWholeFits(size_t size) const {
 Status SstCheckpointWriter::DeleteDatabase(int database) {
   assert(state_ == State::kWriting);
   if (key_ >= FirstRowKey(database)) {
-    return tl::unexpected(
+    return std::unexpected(
         Error{Code::kInvalid, stem_ + ": a database is deleted before its rows are written"});
   }
   // A full checkpoint has no earlier rows, and the ranges of its parts would overlap.
@@ -143,7 +143,7 @@ Status SstCheckpointWriter::CloseFiles() {
 
 Status SstCheckpointWriter::CheckWriting() const {
   if (state_ == State::kFailed) {
-    return tl::unexpected(Error{Code::kIo, stem_ + ": an earlier write failed"});
+    return std::unexpected(Error{Code::kIo, stem_ + ": an earlier write failed"});
   }
   assert(state_ == State::kWriting);
   return {};
@@ -176,7 +176,7 @@ Status SstCheckpointWriter::Ingest() {
   assert(state_ == State::kFinished);
   if (Failpoint("checkpoint.before_ingest")) return FailedAt("checkpoint.before_ingest");
   if (HasBaseChanged()) {
-    return tl::unexpected(
+    return std::unexpected(
         Error{Code::kInvalid, stem_ + ": the checkpoint that it adds to has been replaced"});
   }
   std::vector<std::string> paths = chunks_.paths();

@@ -23,7 +23,7 @@ std::string AddressOf(const CheckpointRow& row) {
 
 Result<ChunkList> DecodeStoredList(std::string_view bytes, const std::string& what) {
   std::optional<ChunkList> list = ChunkList::Decode(bytes);
-  if (!list) return tl::unexpected(Error{Code::kCorrupt, what + " has a damaged list of chunks"});
+  if (!list) return std::unexpected(Error{Code::kCorrupt, what + " has a damaged list of chunks"});
   return std::move(*list);
 }
 
@@ -33,7 +33,7 @@ Result<bool> StepOrSeek(rocksdb::Iterator& iterator, const std::string& key,
   const auto is_there = [&] { return iterator.Valid() && iterator.key() == key; };
   if (iterator.Valid() && iterator.key().starts_with(kChunkPrefix) && !is_there()) iterator.Next();
   if (!is_there()) iterator.Seek(key);
-  if (!iterator.status().ok()) return tl::unexpected(RocksError(iterator.status(), what));
+  if (!iterator.status().ok()) return std::unexpected(RocksError(iterator.status(), what));
   return is_there();
 }
 
@@ -57,11 +57,11 @@ Status ChunkedRowWriter::ReadBase(const CheckpointFamily& base) {
   for (iterator->Seek(kChunkListPrefix);
        iterator->Valid() && iterator->key().starts_with(kChunkListPrefix); iterator->Next()) {
     Result<ChunkList> list = DecodeStoredList(iterator->value().ToStringView(), what);
-    if (!list) return tl::unexpected(list.error());
+    if (!list) return std::unexpected(list.error());
     owners_.emplace(iterator->key().ToStringView().substr(kChunkListPrefix.size()),
                     std::move(list->key));
   }
-  if (!iterator->status().ok()) return tl::unexpected(RocksError(iterator->status(), what));
+  if (!iterator->status().ok()) return std::unexpected(RocksError(iterator->status(), what));
   return {};
 }
 
@@ -89,7 +89,7 @@ Status ChunkedRowWriter::BeginValue(const CheckpointRow& row) {
   Result<ChunkList> list =
       is_new ? Result<ChunkList>(ChunkList{std::string(row.key), base::RandomBits()})
              : ReadList(address);
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   value_ = std::make_unique<Value>(Value{address, !is_new, Chunker(std::move(*list))});
   return {};
 }
@@ -121,7 +121,7 @@ Status ChunkedRowWriter::Drop(const CheckpointRow& row) {
   const auto owner = owners_.find(address);
   if (owner == owners_.end() || owner->second != row.key) return {};
   const Result<ChunkList> list = ReadList(address);
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   lists_[address].clear();
   return DeleteChunks(files_, address, list->Numbers());
 }
@@ -140,7 +140,7 @@ Status ChunkedRowWriter::Adopt(ChunkedRowWriter& part) {
   owners_.merge(part.owners_);
   lists_.merge(part.lists_);
   if (part.lists_.empty()) return {};
-  return tl::unexpected(Error{Code::kInvalid, "two parts of a checkpoint share a hash"});
+  return std::unexpected(Error{Code::kInvalid, "two parts of a checkpoint share a hash"});
 }
 
 Status ChunkedRowWriter::WriteLists(SstFiles& rows) const {
@@ -161,12 +161,12 @@ bool ChunkedRowWriter::has_chunks() const {
 
 Result<ChunkList> ChunkedRowWriter::ReadList(const std::string& address) const {
   if (base_ == nullptr || lists_.contains(address))
-    return tl::unexpected(Error{Code::kInvalid, "a checkpoint has the same row twice"});
+    return std::unexpected(Error{Code::kInvalid, "a checkpoint has the same row twice"});
   const std::string& what = base_->handle()->GetName();
   std::string bytes;
   const rocksdb::Status status =
       base_->database().Get(rocksdb::ReadOptions(), base_->handle(), ChunkListKey(address), &bytes);
-  if (!status.ok()) return tl::unexpected(RocksError(status, what));
+  if (!status.ok()) return std::unexpected(RocksError(status, what));
   return DecodeStoredList(bytes, what);
 }
 
@@ -176,10 +176,10 @@ Result<uint64_t> ChunkReader::Begin(rocksdb::Iterator& iterator, const Checkpoin
   next_ = 0;
   uint64_t size = 0;
   const Result<bool> has_list = StepOrSeek(iterator, ChunkListKey(address_), what);
-  if (!has_list) return tl::unexpected(has_list.error());
+  if (!has_list) return std::unexpected(has_list.error());
   if (!*has_list) return size;
   Result<ChunkList> list = DecodeStoredList(iterator.value().ToStringView(), what);
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   if (list->key != row.key) return size;
   list_ = std::move(*list);
   for (const StoredChunk& chunk : list_.used) size += chunk.size;
@@ -189,11 +189,11 @@ Result<uint64_t> ChunkReader::Begin(rocksdb::Iterator& iterator, const Checkpoin
 Result<std::string_view> ChunkReader::Next(rocksdb::Iterator& iterator, const std::string& what) {
   const StoredChunk& chunk = list_.used[next_++];
   const Result<bool> found = StepOrSeek(iterator, ChunkKey(address_, chunk.number), what);
-  if (!found) return tl::unexpected(found.error());
-  if (!*found) return tl::unexpected(Error{Code::kCorrupt, what + " lacks a chunk"});
+  if (!found) return std::unexpected(found.error());
+  if (!*found) return std::unexpected(Error{Code::kCorrupt, what + " lacks a chunk"});
   const std::string_view bytes = iterator.value().ToStringView();
   if (bytes.size() != chunk.size || DigestOfChunk(bytes, list_.seed) != chunk.digest)
-    return tl::unexpected(Error{Code::kCorrupt, what + " has a wrong chunk"});
+    return std::unexpected(Error{Code::kCorrupt, what + " has a wrong chunk"});
   return bytes;
 }
 

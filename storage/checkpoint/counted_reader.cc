@@ -33,7 +33,7 @@ class CountedReader final : public CheckpointReader {
     if (keys == info().keys) return next;
     const std::string what = "checkpoint of partition " + std::to_string(partition_) + " has " +
                              std::to_string(keys) + " keys, not " + std::to_string(info().keys);
-    return tl::unexpected(Error{Code::kCorrupt, what});
+    return std::unexpected(Error{Code::kCorrupt, what});
   }
 
  private:

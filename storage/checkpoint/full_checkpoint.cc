@@ -19,7 +19,7 @@ constexpr size_t kPartsBytesMax = (kPartThreads + 1) * kSlicesPerPart * Capture:
 
 Status CheckCancelled(const std::atomic<bool>& cancelled) {
   if (!cancelled) return {};
-  return tl::unexpected(Error{Code::kIo, "the checkpoint was cancelled"});
+  return std::unexpected(Error{Code::kIo, "the checkpoint was cancelled"});
 }
 
 Status DrainSlices(std::deque<CaptureSlice>& slices, CheckpointWriter& part) {
@@ -75,7 +75,7 @@ Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, Check
   constexpr CheckpointStore::Kind kKind = CheckpointStore::Kind::kFull;
   if (store.tiered() == nullptr) return store.NewWriter(partition, kKind);
   auto writer = store.tiered()->NewWriter(partition, kKind, keyspace.tier().Plan({}));
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   return std::move(*writer);
 }
 
@@ -86,7 +86,7 @@ Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, Partition
                            base::BudgetRef memory) {
   const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true);
   const auto writer = NewWriterFor(keyspace, store, partition);
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   if (Status status = WriteAllSlices(*capture, **writer, cancelled, memory); !status) return status;
   if (Status status = (*writer)->Finish(info); !status) return status;
   if (Status status = (*writer)->Ingest(); !status) return status;

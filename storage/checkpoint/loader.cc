@@ -12,7 +12,7 @@ namespace storage {
 namespace {
 
 Status Corrupt(const char* what) {
-  return tl::unexpected(
+  return std::unexpected(
       Error{.code = Code::kCorrupt, .what = std::string("checkpoint row: ") + what});
 }
 
@@ -35,7 +35,7 @@ Status Loader::Add(const CheckpointRow& row) {
     next_offset_ = 0;
   } else {
     Result<ItemPtr> item = DecodeRow(row.key, row.value, keyspace_.hash_seed());
-    if (!item) return tl::unexpected(item.error());
+    if (!item) return std::unexpected(item.error());
     if ((*item)->is_cold() && !(*item)->location().is_lost() &&
         !keyspace_.tier().files().contains((*item)->location().file))
       return Corrupt("its value file is not listed");
@@ -55,7 +55,7 @@ Status Loader::AddPiece(const CheckpointRow& row) {
   if (Status status = builder_->Add(row.value); !status || row.continues) return status;
   Result<ItemPtr> item = builder_->Finish(row.key);
   builder_.reset();
-  if (!item) return tl::unexpected(item.error());
+  if (!item) return std::unexpected(item.error());
   keyspace_.database(row.database).AddLoaded(last_hash_, item->release());
   return {};
 }

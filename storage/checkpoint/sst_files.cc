@@ -87,7 +87,7 @@ Status SstFiles::CloseFile(std::string_view end) {
 
 Status SstFiles::Check(const rocksdb::Status& status) const {
   if (status.ok()) return {};
-  return tl::unexpected(RocksError(status, paths_.back()));
+  return std::unexpected(RocksError(status, paths_.back()));
 }
 
 }  // namespace storage

@@ -25,11 +25,11 @@ class UnwritableStore : public CheckpointStore {
   }
   Result<std::unique_ptr<CheckpointReader>> NewReader(PartitionId partition) override {
     if (readable_) return readable_->NewReader(partition);
-    return tl::unexpected(Error{Code::kNotFound, "there are no checkpoints"});
+    return std::unexpected(Error{Code::kNotFound, "there are no checkpoints"});
   }
 
  private:
-  tl::unexpected<Error> Refuse() const { return tl::unexpected(Error{Code::kIo, why_}); }
+  std::unexpected<Error> Refuse() const { return std::unexpected(Error{Code::kIo, why_}); }
 
   const std::unique_ptr<CheckpointStore> readable_;  // Null: the directory has none.
   const std::string why_;
@@ -43,7 +43,7 @@ Result<std::unique_ptr<CheckpointStore>> OpenUnwritableStore(const std::string& 
   std::error_code error;
   if (std::filesystem::exists(directory + "/CURRENT", error)) {
     Result<std::unique_ptr<CheckpointStore>> opened = CheckpointStore::OpenReadOnly(directory);
-    if (!opened) return tl::unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     readable = std::move(*opened);
   }
   return std::make_unique<UnwritableStore>(std::move(readable), why);

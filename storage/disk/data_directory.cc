@@ -27,8 +27,8 @@ constexpr std::array<std::string_view, 3> kKeeps = {"always", "later", "nothing"
 constexpr uint64_t kReserveBytesMax = 4 << 20;
 constexpr uint64_t kReserveBytesMin = 512 << 10;
 
-tl::unexpected<Error> Invalid(std::string what) {
-  return tl::unexpected(Error{Code::kInvalid, std::move(what)});
+std::unexpected<Error> Invalid(std::string what) {
+  return std::unexpected(Error{Code::kInvalid, std::move(what)});
 }
 
 std::optional<std::string> FromHex(std::string_view digits) {
@@ -166,7 +166,7 @@ Result<NodeMeta> DecodeNodeMeta(std::string_view text) {
   const std::string_view body = text.substr(0, checksum_at);
   if (checksum_at == std::string_view::npos ||
       text.substr(checksum_at) != "checksum=" + Checksum(body) + "\n") {
-    return tl::unexpected(Error{Code::kCorrupt, "is damaged (its checksum does not match)"});
+    return std::unexpected(Error{Code::kCorrupt, "is damaged (its checksum does not match)"});
   }
   std::string_view rest = body.substr(kFirstLine.size());
   NodeMeta meta;
@@ -204,7 +204,7 @@ Result<NodeMeta> DecodeNodeMeta(std::string_view text) {
     ok = ok && ParseInto(TakeLine(rest, "election_timeout_ms"), meta.election_timeout_ms);
   }
   if (!ok || !cluster || !made_logs || !failed_logs || !rest.empty()) {
-    return tl::unexpected(Error{Code::kCorrupt, "lacks a line that belongs there"});
+    return std::unexpected(Error{Code::kCorrupt, "lacks a line that belongs there"});
   }
   meta.node_id = *node_id;
   meta.cluster_id = *cluster_id;
@@ -220,10 +220,10 @@ Result<NodeMeta> DecodeNodeMeta(std::string_view text) {
 Result<std::unique_ptr<DataDirectory>> DataDirectory::Open(Disk& disk, const Options& options) {
   std::unique_ptr<DataDirectory> directory(new DataDirectory(disk, options.path));
   if (Status status = disk.MakeDirectory(options.path); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
-  if (Status status = directory->Lock(); !status) return tl::unexpected(status.error());
-  if (Status status = directory->Load(options); !status) return tl::unexpected(status.error());
+  if (Status status = directory->Lock(); !status) return std::unexpected(status.error());
+  if (Status status = directory->Load(options); !status) return std::unexpected(status.error());
   directory->KeepReserve();
   return directory;
 }
@@ -246,7 +246,7 @@ Status DataDirectory::Lock() {
   // A process that cannot write to the directory needs no lock. One that can (the lock file may
   // belong to another user) must not run alongside the server that holds the lock.
   if (!disk_.IsWritable(path_)) return {};
-  return tl::unexpected(lock.error());
+  return std::unexpected(lock.error());
 }
 
 Status DataDirectory::Load(const Options& options) {
@@ -256,7 +256,7 @@ Status DataDirectory::Load(const Options& options) {
   if (text) {
     Result<NodeMeta> decoded = DecodeNodeMeta(*text);
     if (!decoded) {
-      return tl::unexpected(Error{decoded.error().code, path + " " + decoded.error().what});
+      return std::unexpected(Error{decoded.error().code, path + " " + decoded.error().what});
     }
     meta = std::move(*decoded);
     const bool same_boot = !meta.boot_id.empty() && meta.boot_id == options.boot_id;
@@ -272,7 +272,7 @@ Status DataDirectory::Load(const Options& options) {
     meta.logs = options.logs;
     is_new_ = true;
   } else {
-    return tl::unexpected(text.error());
+    return std::unexpected(text.error());
   }
   meta_.node_id = meta.node_id;
   meta.boot_id = options.boot_id;
@@ -299,7 +299,7 @@ Status DataDirectory::Save(const NodeMeta& meta) {
 Status DataDirectory::Write(const std::string& text) {
   const std::string path = path_ + "/node.meta";
   Result<std::unique_ptr<File>> file = disk_.CreatePreallocated(path + ".tmp", text.size());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (Status status = (*file)->WriteAt(0, text); !status) return status;
   if (Status status = (*file)->SyncData(); !status) return status;
   return disk_.Rename(path + ".tmp", path);

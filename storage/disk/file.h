@@ -82,12 +82,12 @@ class Disk {
   // Needs only the permission to read. The system's disk also reads pipes.
   virtual Result<std::string> ReadAll(const std::string& path) {
     const Result<std::unique_ptr<File>> file = Open(path);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const Result<uint64_t> size = (*file)->Size();
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     std::string bytes(*size, '\0');
     const Result<size_t> count = (*file)->ReadAt(0, bytes.data(), bytes.size());
-    if (!count) return tl::unexpected(count.error());
+    if (!count) return std::unexpected(count.error());
     bytes.resize(*count);
     return bytes;
   }
@@ -115,7 +115,7 @@ class Disk {
 // Removes the files in `directory` whose names end with `suffix`.
 inline Status RemoveFiles(Disk& disk, const std::string& directory, std::string_view suffix = "") {
   const Result<std::vector<std::string>> names = disk.List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   for (const std::string& name : *names) {
     if (!name.ends_with(suffix)) continue;
     if (Status status = disk.Remove(directory + "/" + name); !status) return status;

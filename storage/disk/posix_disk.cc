@@ -22,11 +22,11 @@
 namespace storage {
 namespace {
 
-tl::unexpected<Error> Failed(const std::string& what, const std::string& path, int error) {
+std::unexpected<Error> Failed(const std::string& what, const std::string& path, int error) {
   Code code = Code::kIo;
   if (error == ENOSPC || error == EDQUOT) code = Code::kNoSpace;
   if (error == ENOENT) code = Code::kNotFound;
-  return tl::unexpected(Error{code, what + " " + path + ": " + std::strerror(error), error});
+  return std::unexpected(Error{code, what + " " + path + ": " + std::strerror(error), error});
 }
 
 int Retry(const auto& call) {
@@ -218,10 +218,10 @@ Result<std::unique_ptr<File>> CreateAllocated(const std::string& path, uint64_t 
   WriteInPlace(descriptor);
   if (Status status = file->Allocate(size, writes_zeros); !status) {
     unlink(path.c_str());  // Free the space, in case the disk is full.
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   if (Status status = SyncDirectory(ParentOf(path)); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   return file;
 }
@@ -342,7 +342,7 @@ class PosixDisk : public Disk {
     auto file = std::make_unique<PosixFile>(descriptor, path);
     if (flock(descriptor, LOCK_EX | LOCK_NB) == 0) return file;
     if (errno != EWOULDBLOCK) return Failed("lock", path, errno);
-    return tl::unexpected(Error{Code::kInvalid, path + " is locked", EWOULDBLOCK});
+    return std::unexpected(Error{Code::kInvalid, path + " is locked", EWOULDBLOCK});
   }
 
   Status Link(const std::string& from, const std::string& to) override {

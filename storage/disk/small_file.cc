@@ -11,7 +11,7 @@ std::string ReadSmallFile(const std::string& path) {
 
 Status WriteSmallFile(const std::string& path, const std::string& text) {
   const auto file = SystemDisk().CreatePreallocated(path, text.size());
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (Status status = (*file)->WriteAt(0, text); !status) return status;
   return (*file)->SyncData();
 }

@@ -17,12 +17,12 @@ TemporaryFile::~TemporaryFile() {
 Status TemporaryFile::WriteAt(uint64_t offset, std::string_view bytes) {
   if (!file_) {
     auto created = disk_.CreatePreallocated(path_, 0);
-    if (!created) return tl::unexpected(created.error());
+    if (!created) return std::unexpected(created.error());
     file_ = std::move(*created);
   }
   const Result<DiskSpace> space = disk_.Space(path_);
   if (space && space->capacity_bytes != 0 && space->available_bytes < spare_bytes_ + bytes.size())
-    return tl::unexpected(Error{Code::kNoSpace, "write " + path_ + ": the disk is nearly full"});
+    return std::unexpected(Error{Code::kNoSpace, "write " + path_ + ": the disk is nearly full"});
   return file_->WriteAt(offset, bytes);
 }
 

@@ -46,7 +46,7 @@ class VolatileDisk : public Disk {
       return std::make_unique<MemoryFile>(found->second);
     }
     Result<std::string> real = real_.ReadAll(path);
-    if (!real) return tl::unexpected(real.error());
+    if (!real) return std::unexpected(real.error());
     auto bytes = std::make_shared<std::string>(std::move(*real));
     files_[path] = bytes;
     return std::make_unique<MemoryFile>(std::move(bytes));
@@ -60,7 +60,7 @@ class VolatileDisk : public Disk {
   Status Rename(const std::string& from, const std::string& to) override {
     const auto found = files_.find(from);
     if (found == files_.end())
-      return tl::unexpected(Error{Code::kNotFound, from + " is not there"});
+      return std::unexpected(Error{Code::kNotFound, from + " is not there"});
     files_[to] = found->second;
     files_.erase(from);
     return {};
@@ -82,13 +82,13 @@ class VolatileDisk : public Disk {
   Result<std::unique_ptr<File>> Lock(const std::string& path) override { return real_.Lock(path); }
 
   Status Link(const std::string& from, const std::string& to) override {
-    if (const auto file = Open(from); !file) return tl::unexpected(file.error());
+    if (const auto file = Open(from); !file) return std::unexpected(file.error());
     files_[to] = files_.at(from);
     return {};
   }
 
   Status Truncate(const std::string& path, uint64_t size) override {
-    if (const auto file = Open(path); !file) return tl::unexpected(file.error());
+    if (const auto file = Open(path); !file) return std::unexpected(file.error());
     files_.at(path)->resize(size);
     return {};
   }

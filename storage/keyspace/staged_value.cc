@@ -118,7 +118,7 @@ void StagedValue::Begin(uint64_t size) {
 
 Status StagedValue::Add(std::string_view bytes) {
   std::optional<StagedState> state = FindStagedState(keyspace_, name_);
-  if (!state) return tl::unexpected(NotStaged());
+  if (!state) return std::unexpected(NotStaged());
   StagedKey rest(keyspace_, StagedKey::kRest, name_);
   StagedKey item(keyspace_, StagedKey::kItem, name_);
   StagedKey deadlines(keyspace_, StagedKey::kDeadlines, name_);
@@ -131,7 +131,7 @@ Status StagedValue::Add(std::string_view bytes) {
   deadlines.PutBack(std::move(value.deadlines));
   if (!is_valid || value.head.stays_unfinished) {
     Drop();
-    return tl::unexpected(MalformedValue());
+    return std::unexpected(MalformedValue());
   }
   state->head = value.head;
   StagedKey(keyspace_, StagedKey::kState, name_).PutString(base::EncodeFields(*state));
@@ -140,7 +140,7 @@ Status StagedValue::Add(std::string_view bytes) {
 
 Result<ItemPtr> StagedValue::Take(std::string_view key) {
   const std::optional<StagedState> state = FindStagedState(keyspace_, name_);
-  if (!state) return tl::unexpected(NotStaged());
+  if (!state) return std::unexpected(NotStaged());
   const StagedKey rest(keyspace_, StagedKey::kRest, name_);
   StagedKey item(keyspace_, StagedKey::kItem, name_);
   StagedKey deadlines(keyspace_, StagedKey::kDeadlines, name_);
@@ -154,7 +154,7 @@ Result<ItemPtr> StagedValue::Take(std::string_view key) {
   item.PutBack(std::move(value.item));
   deadlines.PutBack(std::move(value.deadlines));
   Drop();
-  if (!taken) return tl::unexpected(MalformedValue());
+  if (!taken) return std::unexpected(MalformedValue());
   return taken;
 }
 

@@ -57,7 +57,7 @@ Status ValueBuilder::Add(std::string_view bytes) { return parts_->parser.Add(byt
 
 Result<ItemPtr> ValueBuilder::Finish(std::string_view key) {
   if (!parts_->parser.Finish() || !parts_->filler.Finish(key))
-    return tl::unexpected(MalformedValue());
+    return std::unexpected(MalformedValue());
   return std::move(parts_->value.item);
 }
 

@@ -20,7 +20,7 @@ uint64_t EncodeStringPart(std::string_view bytes, uint64_t offset, std::string& 
 
 Result<ItemPtr> BuildValue(std::string_view key, std::string_view value, uint64_t hash_seed) {
   ValueBuilder builder(hash_seed, value.size());
-  if (Status added = builder.Add(value); !added) return tl::unexpected(added.error());
+  if (Status added = builder.Add(value); !added) return std::unexpected(added.error());
   return builder.Finish(key);
 }
 
@@ -86,7 +86,7 @@ uint64_t EncodeValuePart(const Item& item, uint64_t cursor, std::string& out) {
 Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64_t hash_seed) {
   std::string_view payload = value;
   const std::optional<ValuePrefix> prefix = TakeValuePrefix(payload);
-  if (!prefix || key.size() > UINT32_MAX) return tl::unexpected(MalformedValue());
+  if (!prefix || key.size() > UINT32_MAX) return std::unexpected(MalformedValue());
   // Most values are small, and need no builder.
   ItemPtr item;
   if (prefix->type == Type::kString && payload.size() <= UINT32_MAX) {
@@ -98,7 +98,7 @@ Result<ItemPtr> DecodeValue(std::string_view key, std::string_view value, uint64
   } else if (FamilyValuePtr family = DecodeFamilyValue(payload)) {
     item.reset(ItemFactory::NewFamily(key, family.release(), prefix->expire_at_ms));
   }
-  if (!item) return tl::unexpected(MalformedValue());
+  if (!item) return std::unexpected(MalformedValue());
   if (!prefix->note.empty()) item.reset(ItemFactory::WithNote(item.release(), prefix->note));
   return item;
 }

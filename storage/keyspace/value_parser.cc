@@ -403,12 +403,13 @@ Status ValueParser::Add(std::string_view bytes) {
     missing_bytes_ = state_.Parse(rest, visitor_);
     if (rest.size() != buffer_.size()) std::string(rest).swap(buffer_);
   }
-  if (!missing_bytes_) return tl::unexpected(MalformedValue());
+  if (!missing_bytes_) return std::unexpected(MalformedValue());
   return {};
 }
 
 Status ValueParser::Finish() {
-  if (!missing_bytes_ || !state_.Finish(buffer_, visitor_)) return tl::unexpected(MalformedValue());
+  if (!missing_bytes_ || !state_.Finish(buffer_, visitor_))
+    return std::unexpected(MalformedValue());
   return {};
 }
 

@@ -61,7 +61,7 @@ Result<std::shared_ptr<File>> ValueFile::Open() {
     if (file_) return file_;
   }
   Result<std::unique_ptr<File>> opened = disk_->disk.OpenUncached(path_);
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   std::shared_ptr<File> file = std::move(*opened);
   const std::lock_guard lock(open_mutex_);
   if (!file_ && disk_->open_files < disk_->open_files_max) {
@@ -73,11 +73,11 @@ Result<std::shared_ptr<File>> ValueFile::Open() {
 
 Result<std::string> ValueFile::Read(uint64_t offset, size_t size) {
   const Result<std::shared_ptr<File>> file = Open();
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   disk_->reads.fetch_add(1, std::memory_order_relaxed);
   std::string bytes(size, '\0');
   const Result<size_t> count = (*file)->ReadAt(offset, bytes.data(), size);
-  if (!count) return tl::unexpected(count.error());
+  if (!count) return std::unexpected(count.error());
   bytes.resize(*count);
   return bytes;
 }
@@ -146,9 +146,9 @@ bool IsRecordAt(const Location& location, std::string_view record) {
   return record.size() == location.size() && ChecksumOf(record) == location.checksum;
 }
 
-tl::unexpected<Error> ValueFile::Damaged(const Location& location) const {
+std::unexpected<Error> ValueFile::Damaged(const Location& location) const {
   const uint64_t offset = location.offset;
-  return tl::unexpected(
+  return std::unexpected(
       Error{Code::kCorrupt, path_ + " at " + std::to_string(offset) + ": a value is damaged"});
 }
 
@@ -170,7 +170,7 @@ Status ValueFile::ReadValue(const Location& location, Take take) {
 Status ValueFile::ReadBlocks(const Location& location, Take take) {
   for (BlockReader blocks(*this, location);;) {
     const Result<std::string> piece = blocks.Next();
-    if (!piece) return tl::unexpected(piece.error());
+    if (!piece) return std::unexpected(piece.error());
     if (piece->empty()) return {};
     if (Status status = take(*piece); !status) return status;
   }
@@ -215,10 +215,10 @@ bool IsDiskFault(const Error& error) {
          error.number != ENOMEM;
 }
 
-tl::unexpected<Error> ValueFile::Fail(const Location& location, Error error) {
+std::unexpected<Error> ValueFile::Fail(const Location& location, Error error) {
   ++disk_->read_errors;
   if (IsDiskFault(error) && !location.is_unreadable) ++failures_;
-  return tl::unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace storage

@@ -51,7 +51,7 @@ class ValueFile {
   // For a caller that reads by itself, and counts as a read. Empty until Read has opened the file.
   std::optional<DirectFile> BeginDirectRead();
   // Counts a read that has not returned its value.
-  tl::unexpected<Error> Fail(const Location& location, Error error);
+  std::unexpected<Error> Fail(const Location& location, Error error);
   // Those of records that were not known to be unreadable. The keyspace then checks the file.
   uint64_t failures() const { return failures_; }
 
@@ -60,7 +60,7 @@ class ValueFile {
 
   Result<std::shared_ptr<File>> Open();
   Status ReadBlocks(const Location& location, Take take);
-  tl::unexpected<Error> Damaged(const Location& location) const;
+  std::unexpected<Error> Damaged(const Location& location) const;
 
   const std::shared_ptr<ValueDisk> disk_;
   const std::string path_;

@@ -27,7 +27,7 @@ void ReadAlone(ValueRead& read) {
     return Status();
   });
   if (status && read.sink) status = read.sink->Finish();
-  read.value = status ? Result<std::string>(std::move(value)) : tl::unexpected(status.error());
+  read.value = status ? Result<std::string>(std::move(value)) : std::unexpected(status.error());
 }
 
 // They are in one file, in its order.

@@ -10,17 +10,17 @@ Result<std::unique_ptr<SharedLog>> OpenLog(
   const bool failed = directory.meta().failed_logs.contains(number);
   if (failed) {
     if (Status status = disk.MakeDirectory(options.directory); !status) {
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
     }
     if (Status status = SharedLog::Discard(disk, options); !status) {
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
     }
   }
   Result<std::unique_ptr<SharedLog>> log = SharedLog::Open(disk, options, progress);
   // Clear the mark only once the new log has recorded the loss itself.
   if (!log || !failed || (*log)->HasPending()) return log;
   if (Status status = directory.MarkLogReplaced(number); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   return log;
 }

@@ -353,7 +353,7 @@ void SharedLog::Requeue(Job& job) {
 Status SharedLog::Fail(Error error) {
   error_ = std::move(error);
   pending_.clear();
-  return tl::unexpected(*error_);
+  return std::unexpected(*error_);
 }
 
 Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
@@ -361,7 +361,7 @@ Status SharedLog::Complete(std::unique_ptr<WriteJob> done) {
   Job& job = static_cast<Job&>(*done);
   job_ = nullptr;
   in_flight_ = nullptr;
-  if (error_) return tl::unexpected(*error_);  // A concurrent sync has failed.
+  if (error_) return std::unexpected(*error_);  // A concurrent sync has failed.
   if (!job.status && job.status.error().code == Code::kNoSpace) {
     Requeue(job);
     return job.status;
@@ -397,7 +397,7 @@ std::unique_ptr<SharedLog::WriteJob> SharedLog::TakeSyncJob() {
 Status SharedLog::CompleteSync(std::unique_ptr<WriteJob> done) {
   const SyncJob& job = static_cast<const SyncJob&>(*done);
   sync_job_running_ = false;
-  if (error_) return tl::unexpected(*error_);
+  if (error_) return std::unexpected(*error_);
   if (!job.status) return Fail({Code::kIo, job.status.error().what});
   durable_sequence_ = std::max(durable_sequence_, job.sequence);
   durable_batch_ = std::max(durable_batch_, job.last_batch);
@@ -436,7 +436,7 @@ Status SharedLog::CompletePrepare(std::unique_ptr<WriteJob> done) {
   assert(job.segment() == preparing_segment_);
   preparing_segment_ = 0;
   no_space_ = !job.created && job.created.error().code == Code::kNoSpace;
-  if (!job.created) return tl::unexpected(job.created.error());
+  if (!job.created) return std::unexpected(job.created.error());
   prepared_segment_ = job.segment();
   prepared_ = std::move(*job.created);
   return {};
@@ -504,7 +504,7 @@ Status Rewrite(File& file, uint64_t from, uint64_t to) {
 // Zeroes the leftovers of a torn write, which could otherwise look like successors of new batches.
 Status WipeFrom(File& file, uint64_t offset) {
   const Result<uint64_t> size = file.Size();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   const std::string zeros(std::min<uint64_t>(kPieceBytes, *size), '\0');
   std::string piece = zeros;
   while (offset < *size) {
@@ -527,7 +527,7 @@ Status WipeFrom(File& file, uint64_t offset) {
 Result<std::unique_ptr<SharedLog>> SharedLog::Open(
     Disk& disk, const Options& options, std::function<void(uint64_t, uint64_t)> progress) {
   std::unique_ptr<SharedLog> log(new SharedLog(disk, options));
-  if (Status status = log->Recover(progress); !status) return tl::unexpected(status.error());
+  if (Status status = log->Recover(progress); !status) return std::unexpected(status.error());
   return log;
 }
 
@@ -542,10 +542,10 @@ Status SharedLog::Recover(const std::function<void(uint64_t, uint64_t)>& progres
                                                      .shard = target_->header.shard,
                                                      .must_exist = must_exist_},
                                                     progress);
-  if (!recovered) return tl::unexpected(recovered.error());
+  if (!recovered) return std::unexpected(recovered.error());
   Result<std::unique_ptr<TailMark>> tail = TailMark::Open(
       disk_, target_->directory, TailSeed(target_->header.node_id, target_->header.shard));
-  if (!tail) return tl::unexpected(tail.error());
+  if (!tail) return std::unexpected(tail.error());
   target_->tail = std::move(*tail);
   partitions_ = std::move(recovered->partitions);
   damage_ = std::move(recovered->damage);
@@ -576,7 +576,7 @@ Status SharedLog::OpenTail(const RecoveredLog& recovered) {
   Result<std::unique_ptr<File>> file =
       fresh ? target_->NewSegment(tail_segment_)
             : disk_.Open(SegmentPath(target_->directory, tail_segment_));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   file_ = std::move(*file);
   if (!fresh) {
     // The recovered data may be only in the page cache. Make it durable before relying on it.
@@ -603,7 +603,7 @@ Status SharedLog::AbandonTail(const RecoveredLog& recovered) {
   }
   Result<std::unique_ptr<File>> file =
       disk_.Open(SegmentPath(target_->directory, recovered.end_segment));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   file_ = std::move(*file);
   if (Status status = Rewrite(*file_, recovered.undecided_offset, recovered.end_offset); !status) {
     return status;
@@ -614,7 +614,7 @@ Status SharedLog::AbandonTail(const RecoveredLog& recovered) {
 Status SharedLog::WipeAbandonedTail(uint64_t segment, uint64_t offset) {
   if (segment == 0) return {};
   const Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_->directory, segment));
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   if (Status status = WipeFrom(**file, offset); !status) return status;
   return (*file)->SyncData();
 }
@@ -649,7 +649,7 @@ Status SharedLog::WriteStates() {
 
 Status SharedLog::Discard(Disk& disk, const Options& options) {
   const Result<std::vector<std::string>> names = disk.List(options.directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   std::vector<uint64_t> numbers;
   for (const std::string& name : *names) {
     if (const std::optional<uint64_t> number = SegmentNumber(name)) numbers.push_back(*number);
@@ -658,7 +658,7 @@ Status SharedLog::Discard(Disk& disk, const Options& options) {
   // segment is gone.
   Result<std::unique_ptr<TailMark>> tail =
       TailMark::Open(disk, options.directory, TailSeed(options.node_id, options.shard));
-  if (!tail) return tl::unexpected(tail.error());
+  if (!tail) return std::unexpected(tail.error());
   const uint64_t newest = numbers.empty() ? 1 : numbers.back();
   if ((*tail)->segment() < newest) {
     if (Status status = (*tail)->Set(newest); !status) return status;
@@ -721,7 +721,7 @@ Result<const File*> SharedLog::ReaderOf(uint64_t segment) const {
   std::unique_ptr<File>& reader = readers_[segment];
   if (!reader) {
     Result<std::unique_ptr<File>> file = disk_.Open(SegmentPath(target_->directory, segment));
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     reader = std::move(*file);
   }
   return reader.get();

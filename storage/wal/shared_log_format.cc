@@ -184,12 +184,12 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
       base::GetInteger<uint64_t>(bytes.data() + checksum_at) !=
           XXH3_64bits(bytes.data(), checksum_at) ||
       bytes.substr(0, kMagic.size()) != kMagic) {
-    return tl::unexpected(Error{Code::kCorrupt, "damaged segment header"});
+    return std::unexpected(Error{Code::kCorrupt, "damaged segment header"});
   }
   const uint32_t version = base::GetInteger<uint32_t>(bytes.data() + 8);
   if (version != kSegmentVersion) {
-    return tl::unexpected(Error{Code::kInvalid, "log format version " + std::to_string(version) +
-                                                    " is not one that this program knows"});
+    return std::unexpected(Error{Code::kInvalid, "log format version " + std::to_string(version) +
+                                                     " is not one that this program knows"});
   }
   SegmentHeader header;
   header.shard = base::GetInteger<uint32_t>(bytes.data() + 12);
@@ -199,7 +199,7 @@ Result<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   size_t at = 40;
   for (std::string* id : {&header.cluster_id, &header.node_id}) {
     const size_t size = base::GetInteger<uint16_t>(bytes.data() + at);
-    if (size > 1000) return tl::unexpected(Error{Code::kCorrupt, "segment header with a long id"});
+    if (size > 1000) return std::unexpected(Error{Code::kCorrupt, "segment header with a long id"});
     id->assign(bytes.substr(at + 2, size));
     at += 2 + size;
   }

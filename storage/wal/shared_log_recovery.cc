@@ -93,7 +93,7 @@ class Recovery {
 };
 
 Result<RecoveredLog> Recovery::Run() {
-  if (Status status = OpenSegments(); !status) return tl::unexpected(status.error());
+  if (Status status = OpenSegments(); !status) return std::unexpected(status.error());
   uint64_t total = 0;
   for (const Segment& segment : segments_) total += segment.size;
 
@@ -103,9 +103,9 @@ Result<RecoveredLog> Recovery::Run() {
     const Segment& segment = segments_[at];
     if (!segment.header_damage.empty()) NoteDamage(segment.number, 0, segment.header_damage);
     const Result<bool> ended = ReadSegment(at);
-    if (!ended) return tl::unexpected(ended.error());
+    if (!ended) return std::unexpected(ended.error());
     if (segment.cut_short) NoteDamage(segment.number, segment.size, "the file was cut short");
-    if (unknown_record_) return tl::unexpected(*unknown_record_);
+    if (unknown_record_) return std::unexpected(*unknown_record_);
     done += segments_[at].size;
     if (progress_) progress_(done, total);
     if (*ended) break;
@@ -140,14 +140,14 @@ Status Recovery::OpenSegments() {
   tail_known_ = tail.has_value();
   tail_ = tail.value_or(0);
   const Result<std::vector<std::string>> names = disk_.List(options_.directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   for (const std::string& name : *names) {  // Sorted by name, which is sorted by number.
     const std::optional<uint64_t> number = SegmentNumber(name);
     if (!number) continue;
     Result<std::unique_ptr<File>> file = disk_.Open(options_.directory + "/" + name);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const Result<uint64_t> size = (*file)->Size();
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     segments_.push_back({.number = *number,
                          .seed = SegmentSeed(options_.node_id, options_.shard, *number),
                          .size = *size,
@@ -163,7 +163,7 @@ Status Recovery::CheckHeader(Segment& segment) {
   Result<SegmentHeader> header = ReadSegmentHeader(*segment.file);
   if (!header) header = ReadSegmentHeader(*segment.file);
   if (!header && header.error().code == Code::kInvalid) {
-    return tl::unexpected(Error{Code::kInvalid, path + ": " + header.error().what});
+    return std::unexpected(Error{Code::kInvalid, path + ": " + header.error().what});
   }
   if (!header) {
     const bool unreadable = segment.file->IsUnreadable(0, kSegmentHeaderBytes);
@@ -171,19 +171,19 @@ Status Recovery::CheckHeader(Segment& segment) {
     return {};  // Its records' checksums still tell whether they are ours.
   }
   if (header->number != segment.number || header->shard != options_.shard) {
-    return tl::unexpected(Error{Code::kInvalid, path + ": is segment " +
-                                                    std::to_string(header->number) + " of shard " +
-                                                    std::to_string(header->shard)});
+    return std::unexpected(Error{Code::kInvalid, path + ": is segment " +
+                                                     std::to_string(header->number) + " of shard " +
+                                                     std::to_string(header->shard)});
   }
   if (header->node_id != options_.node_id) {
-    return tl::unexpected(Error{Code::kInvalid, path + ": was written by node " + header->node_id +
-                                                    ", this is " + options_.node_id});
+    return std::unexpected(Error{Code::kInvalid, path + ": was written by node " + header->node_id +
+                                                     ", this is " + options_.node_id});
   }
   // A segment from before the cluster was known has no id.
   if (!header->cluster_id.empty() && header->cluster_id != options_.cluster_id) {
-    return tl::unexpected(Error{Code::kInvalid, path + ": belongs to cluster " +
-                                                    header->cluster_id + ", not to '" +
-                                                    options_.cluster_id + "'"});
+    return std::unexpected(Error{Code::kInvalid, path + ": belongs to cluster " +
+                                                     header->cluster_id + ", not to '" +
+                                                     options_.cluster_id + "'"});
   }
   segment.cut_short = segment.size < header->bytes;
   return {};
@@ -198,11 +198,11 @@ Result<bool> Recovery::ReadSegment(size_t at) {
 
   while (true) {
     const Result<std::string_view> bytes = window.At(offset, kBatchHeaderBytes);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     std::optional<WriteBatchHeader> batch = DecodeBatchHeader(*bytes, segment.seed, offset);
     if (!batch) {  // Retry, because a bad read may be transient.
       const Result<std::optional<WriteBatchHeader>> again = BatchAt(segment, offset);
-      if (!again) return tl::unexpected(again.error());
+      if (!again) return std::unexpected(again.error());
       batch = *again;
     }
     const bool is_base = at == 0 && offset == kSegmentHeaderBytes && batch;
@@ -210,13 +210,13 @@ Result<bool> Recovery::ReadSegment(size_t at) {
 
     if (!batch) {
       const Result<std::optional<uint64_t>> next = ResumeFrom(at, offset);
-      if (!next) return tl::unexpected(next.error());
+      if (!next) return std::unexpected(next.error());
       out_.end_offset = offset;
       if (!*next) return true;
       if (**next >= segment.size) return false;
       offset = **next;
       const Result<std::optional<WriteBatchHeader>> found = BatchAt(segment, offset);
-      if (!found) return tl::unexpected(found.error());
+      if (!found) return std::unexpected(found.error());
       out_.last_batch = (*found)->number - 1;
       continue;
     }
@@ -230,10 +230,10 @@ Result<bool> Recovery::ReadSegment(size_t at) {
       FileWindow afresh(*segment.file, segment.size);
       records = ReadBatch(segment, afresh, offset, *batch);
     }
-    if (!records) return tl::unexpected(records.error());
+    if (!records) return std::unexpected(records.error());
     if (IsDamaged(*records)) {
       const Result<uint64_t> durable = DurableFrom(at, offset);
-      if (!durable) return tl::unexpected(durable.error());
+      if (!durable) return std::unexpected(durable.error());
       // All segments before the newest are synced. An unreadable sector counts as written.
       const bool is_certain =
           segment.number < tail_ || segment.file->IsUnreadable(offset, offset + batch->bytes);
@@ -271,7 +271,7 @@ Result<std::optional<uint64_t>> Recovery::ResumeFrom(size_t at, uint64_t offset)
   if (has_next) {
     const Result<std::optional<WriteBatchHeader>> first =
         BatchAt(segments_[at + 1], kSegmentHeaderBytes);
-    if (!first) return tl::unexpected(first.error());
+    if (!first) return std::unexpected(first.error());
     if (*first && (*first)->number == out_.last_batch + 1) {
       DetectTotalLoss(at, offset);
       return segment.size;
@@ -283,7 +283,7 @@ Result<std::optional<uint64_t>> Recovery::ResumeFrom(size_t at, uint64_t offset)
     }
   }
   const Result<uint64_t> durable = DurableFrom(at, offset);
-  if (!durable) return tl::unexpected(durable.error());
+  if (!durable) return std::unexpected(durable.error());
   const bool unreadable = segment.file->IsUnreadable(offset, offset + kBatchHeaderBytes);
   if (*durable <= out_.last_batch && !unreadable) {
     DetectTotalLoss(at, offset);
@@ -298,7 +298,7 @@ Result<std::optional<uint64_t>> Recovery::ResumeFrom(size_t at, uint64_t offset)
 Result<std::optional<uint64_t>> Recovery::SkipDamage(const Segment& segment,
                                                      uint64_t offset) const {
   const Result<std::optional<uint64_t>> next = FindBatch(segment, offset + 8);
-  if (!next) return tl::unexpected(next.error());
+  if (!next) return std::unexpected(next.error());
   return next->value_or(segment.size);
 }
 
@@ -310,11 +310,11 @@ Result<std::vector<Seen>> Recovery::ReadBatch(const Segment& segment, FileWindow
   uint64_t at = offset + kBatchHeaderBytes;
   while (at < end) {
     Result<std::string_view> bytes = window.At(at, kRecordHeaderBytes);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     const size_t claimed = ClaimedRecordBytes(*bytes);
     const bool plausible = claimed > 0 && claimed <= end - at;
     if (plausible) bytes = window.At(at, claimed);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     const std::optional<Record> record =
         plausible ? DecodeRecord(*bytes, segment.seed) : std::nullopt;
 
@@ -347,7 +347,7 @@ Result<std::optional<WriteBatchHeader>> Recovery::BatchAt(const Segment& segment
                                                           uint64_t offset) const {
   char bytes[kBatchHeaderBytes];
   const Result<size_t> read = segment.file->ReadAt(offset, bytes, sizeof(bytes));
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   return DecodeBatchHeader({bytes, *read}, segment.seed, offset);
 }
 
@@ -355,7 +355,7 @@ Result<std::optional<uint64_t>> Recovery::FindBatch(const Segment& segment, uint
   FileWindow window(*segment.file, segment.size);
   while (offset + kBatchHeaderBytes <= segment.size) {
     const Result<std::string_view> bytes = window.At(offset, kBatchHeaderBytes);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     if (bytes->size() < kBatchHeaderBytes) break;
     for (size_t skip = 0; skip + kBatchHeaderBytes <= bytes->size(); skip += 8, offset += 8) {
       if (DecodeBatchHeader(bytes->substr(skip), segment.seed, offset)) return offset;
@@ -369,10 +369,10 @@ Result<uint64_t> Recovery::DurableFrom(size_t at, uint64_t offset) {
   for (; at < segments_.size(); ++at, offset = kSegmentHeaderBytes) {
     while (true) {
       const Result<std::optional<uint64_t>> found = FindBatch(segments_[at], offset);
-      if (!found) return tl::unexpected(found.error());
+      if (!found) return std::unexpected(found.error());
       if (!*found) break;
       const Result<std::optional<WriteBatchHeader>> batch = BatchAt(segments_[at], **found);
-      if (!batch) return tl::unexpected(batch.error());
+      if (!batch) return std::unexpected(batch.error());
       durable = std::max(durable, (*batch)->durable);
       offset = **found + 8;
     }

@@ -34,11 +34,11 @@ Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& direc
                                                     : disk.CreateUnwritten(unfinished, bytes);
   if (!file) return file;
   if (Status status = (*file)->WriteAt(0, EncodeSegmentHeader(header)); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
-  if (Status status = (*file)->SyncData(); !status) return tl::unexpected(status.error());
+  if (Status status = (*file)->SyncData(); !status) return std::unexpected(status.error());
   if (Status status = disk.Rename(unfinished, path); !status) {
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   }
   return file;
 }
@@ -46,7 +46,7 @@ Result<std::unique_ptr<File>> CreateSegment(Disk& disk, const std::string& direc
 Result<SegmentHeader> ReadSegmentHeader(const File& file) {
   std::string bytes(kSegmentHeaderBytes, '\0');
   const Result<size_t> read = file.ReadAt(0, bytes.data(), bytes.size());
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   return DecodeSegmentHeader(std::string_view(bytes).substr(0, *read));
 }
 
@@ -60,7 +60,7 @@ Result<std::string_view> FileWindow::At(uint64_t offset, size_t size) {
     Result<size_t> read = file_.ReadAt(offset, buffer_.data(), piece);
     // Retry without read-ahead, which may have hit an unreadable sector.
     if (!read && piece > wanted) read = file_.ReadAt(offset, buffer_.data(), wanted);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     begin_ = offset;
     size_ = *read;
   }

@@ -9,7 +9,7 @@ namespace storage {
 namespace {
 
 Status Failed(const char* failpoint) {
-  return tl::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
+  return std::unexpected(Error{Code::kIo, std::string("failpoint ") + failpoint});
 }
 
 // The zeros of a segment may have left the page cache. A write that ends inside a new page would
@@ -58,7 +58,7 @@ Status PartWriter::Sync() {
   if (!file_) return {};  // No segment is open yet.
   if (Failpoint("wal.before_sync")) return Failed("wal.before_sync");
   if (Status status = file_->SyncData(); !status) {
-    return tl::unexpected(Error{Code::kIo, status.error().what});
+    return std::unexpected(Error{Code::kIo, status.error().what});
   }
   if (Failpoint("wal.after_sync")) return Failed("wal.after_sync");
   return {};
@@ -77,7 +77,7 @@ Status PartWriter::OpenSegment(uint64_t segment) {
     return {};
   }
   Result<std::unique_ptr<File>> created = target_->NewSegment(segment);
-  if (!created) return tl::unexpected(created.error());
+  if (!created) return std::unexpected(created.error());
   file_ = std::move(*created);
   return {};
 }

@@ -30,7 +30,7 @@ Result<std::unique_ptr<TailMark>> TailMark::Open(Disk& disk, const std::string& 
   if (!file && file.error().code == Code::kNotFound) {
     file = disk.CreatePreallocated(path, kSlots * kSlotBytes);
   }
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   std::unique_ptr<TailMark> mark(new TailMark(std::move(*file), seed));
   mark->Load();
   return mark;

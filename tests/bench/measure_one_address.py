@@ -1,6 +1,6 @@
 """Prints what clients with one address see of each event: longest pause of writes in s / errors / lost messages.
 
-  tests/run measure one-address [EVENT...]      needs haproxy, Node.js 20 with npm, and micromamba
+  tests/run measure one-address [EVENT...]      needs haproxy, Node.js 26 with npm, and micromamba
 
 Each client writes every 20 ms, one write at a time, and subscribes to a message every 20 ms. It has its default
 options, except that redis-py uses RESP3. StackExchange.Redis is a replay of its rule, without a subscriber.

@@ -20,13 +20,14 @@ JOBS = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(os.cpu_count())
 
 def build() -> None:
     subprocess.run(["cmake", "-S", ROOT, "-B", BUILD, "-GNinja", "-DCMAKE_BUILD_TYPE=None",
-                    "-DCMAKE_CXX_COMPILER=clang++", "-DCMAKE_CXX_FLAGS=-fprofile-instr-generate -fcoverage-mapping"],
+                    f"-DCMAKE_CXX_COMPILER={ROOT}/tools/cmake/clang++",
+                    "-DCMAKE_CXX_FLAGS=-fprofile-instr-generate -fcoverage-mapping"],
                    check=True, stdout=subprocess.DEVNULL)
     subprocess.run(["cmake", "--build", BUILD, f"-j{JOBS}", "--target", "simulator"], check=True)
 
 
 def report(profile: Path) -> None:
-    summary = subprocess.check_output(["llvm-cov", "export", "-summary-only", f"-instr-profile={profile}",
+    summary = subprocess.check_output(["llvm-cov-22", "export", "-summary-only", f"-instr-profile={profile}",
                                        PROGRAM, ROOT / "server"])
     lines: collections.Counter[str] = collections.Counter()
     covered: collections.Counter[str] = collections.Counter()
@@ -48,7 +49,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         run = subprocess.run([PROGRAM, "--jobs", JOBS, *(sys.argv[1:] or ["--seeds", "200"])],
                              env={**os.environ, "LLVM_PROFILE_FILE": f"{folder}/%m.profraw"})
-        subprocess.run(["llvm-profdata", "merge", "-o", profile, *Path(folder).iterdir()], check=True)
+        subprocess.run(["llvm-profdata-22", "merge", "-o", profile, *Path(folder).iterdir()], check=True)
     report(profile)
     return run.returncode
 

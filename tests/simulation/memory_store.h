@@ -54,7 +54,7 @@ class MemoryStore final : public storage::CheckpointStore {
   storage::Result<std::unique_ptr<storage::CheckpointWriter>> NewWriter(
       storage::PartitionId partition, Kind kind) override {
     const Uncounted uncounted;
-    if (auto status = Check("open"); !status) return tl::unexpected(status.error());
+    if (auto status = Check("open"); !status) return std::unexpected(status.error());
     Image start;
     if (const Image* image = Find(partition); image != nullptr && kind == Kind::kIncremental) {
       start = *image;
@@ -67,7 +67,7 @@ class MemoryStore final : public storage::CheckpointStore {
     const Uncounted uncounted;
     const Image* image = Find(partition);
     if (image == nullptr) {
-      return tl::unexpected(storage::Error{storage::Code::kNotFound, "no checkpoint"});
+      return std::unexpected(storage::Error{storage::Code::kNotFound, "no checkpoint"});
     }
     return std::make_unique<Reader>(*this, *image);
   }
@@ -142,7 +142,7 @@ class MemoryStore final : public storage::CheckpointStore {
       return found == image_.rows.end() ? std::nullopt : std::optional(found->second);
     }
     storage::Result<std::optional<storage::CheckpointRow>> Next() override {
-      if (auto status = store_.Check("read"); !status) return tl::unexpected(status.error());
+      if (auto status = store_.Check("read"); !status) return std::unexpected(status.error());
       if (next_ == image_.rows.end()) return std::optional<storage::CheckpointRow>();
       const auto& [key, value] = *next_;
       const std::string_view piece = std::string_view(value).substr(offset_, kPieceBytes);

@@ -19,12 +19,12 @@ constexpr uint64_t kMillion = 1'000'000;
 
 Status Failed(Code code, std::string_view operation, const std::string& path) {
   const char* why = code == Code::kNoSpace ? ": no space left (simulated)" : ": EIO (simulated)";
-  return tl::unexpected(Error{code, std::string(operation) + " " + path + why,
-                              code == Code::kNoSpace ? ENOSPC : EIO});
+  return std::unexpected(Error{code, std::string(operation) + " " + path + why,
+                               code == Code::kNoSpace ? ENOSPC : EIO});
 }
 
-tl::unexpected<Error> NoSuchPath(const std::string& path) {
-  return tl::unexpected(Error{Code::kNotFound, path + " is not there", ENOENT});
+std::unexpected<Error> NoSuchPath(const std::string& path) {
+  return std::unexpected(Error{Code::kNotFound, path + " is not there", ENOENT});
 }
 
 }  // namespace
@@ -52,14 +52,14 @@ class SimulatedDisk::SimulatedFile : public storage::File {
 Status SimulatedDisk::Check(std::string_view operation, const std::string& path) const {
   if (power_is_off_) return Failed(Code::kIo, operation, path);
   if (!fault_) return {};
-  if (const std::optional<Error> error = fault_(operation, path)) return tl::unexpected(*error);
+  if (const std::optional<Error> error = fault_(operation, path)) return std::unexpected(*error);
   return {};
 }
 
 // Begins a modifying operation. Power can fail only during these.
 Result<SimulatedDisk::Fate> SimulatedDisk::Begin(std::string_view operation,
                                                  const std::string& path) {
-  if (Status status = Check(operation, path); !status) return tl::unexpected(status.error());
+  if (Status status = Check(operation, path); !status) return std::unexpected(status.error());
   if (power_lasts_ == 0) return Fate::kFine;
   if (--power_lasts_ > 0) return Fate::kFine;
   power_is_off_ = true;
@@ -90,7 +90,7 @@ void SimulatedDisk::Store(Content& content, uint64_t offset, std::string_view by
 Status SimulatedDisk::Write(Content& content, const std::string& path, uint64_t offset,
                             std::string_view bytes) {
   const Result<Fate> fate = Begin("write", path);
-  if (!fate) return tl::unexpected(fate.error());
+  if (!fate) return std::unexpected(fate.error());
   ++counts_.writes;
   const std::string_view beginning = bytes.substr(0, random_.Below(bytes.size() + 1));
   if (*fate == Fate::kPowerGoes) {
@@ -134,7 +134,7 @@ void SimulatedDisk::Settle(Content& content, bool all) {
 
 Status SimulatedDisk::Sync(Content& content, const std::string& path) {
   const Result<Fate> fate = Begin("sync", path);
-  if (!fate) return tl::unexpected(fate.error());
+  if (!fate) return std::unexpected(fate.error());
   ++counts_.syncs;
   if (*fate == Fate::kPowerGoes) return Failed(Code::kIo, "sync", path);
   if (Happens(faults_.sync_errors, faults_.sync_error_ppm)) {
@@ -148,7 +148,7 @@ Status SimulatedDisk::Sync(Content& content, const std::string& path) {
 
 Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& path, uint64_t offset,
                                    char* out, size_t size) {
-  if (Status status = Check("read", path); !status) return tl::unexpected(status.error());
+  if (Status status = Check("read", path); !status) return std::unexpected(status.error());
   if (offset >= content.live.size()) return size_t{0};
   const size_t count = std::min<size_t>(size, content.live.size() - offset);
   const bool bad = std::any_of(
@@ -158,7 +158,7 @@ Result<size_t> SimulatedDisk::Read(const Content& content, const std::string& pa
       !faults_.unreadable_path.empty() && path.find(faults_.unreadable_path) != std::string::npos;
   if (bad || is_named || Happens(faults_.read_errors, faults_.read_error_ppm)) {
     ++counts_.read_errors;
-    return tl::unexpected(Failed(Code::kIo, "read", path).error());
+    return std::unexpected(Failed(Code::kIo, "read", path).error());
   }
   content.live.Read(offset, out, count);
   uint64_t none = 0;
@@ -174,15 +174,15 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const s
                                                                          uint64_t size) {
   const Uncounted uncounted;
   const Result<Fate> fate = Begin("create", path);
-  if (!fate) return tl::unexpected(fate.error());
+  if (!fate) return std::unexpected(fate.error());
   if (faults_.no_space_to_create) {
     ++counts_.no_space;
     files_.erase(path);  // The file was being replaced.
-    return tl::unexpected(Failed(Code::kNoSpace, "create", path).error());
+    return std::unexpected(Failed(Code::kNoSpace, "create", path).error());
   }
   const bool power_goes = *fate == Fate::kPowerGoes;
   if (power_goes && random_.Percent(50)) {
-    return tl::unexpected(Failed(Code::kIo, "create", path).error());
+    return std::unexpected(Failed(Code::kIo, "create", path).error());
   }
   auto content = std::make_shared<Content>();
   content->live.Resize(power_goes ? random_.Below(size + 1) : size);
@@ -190,12 +190,12 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::CreatePreallocated(const s
   content->inode = content->modified = ++changes_;
   files_[path] = content;
   AddParents(path);
-  if (power_goes) return tl::unexpected(Failed(Code::kIo, "create", path).error());
+  if (power_goes) return std::unexpected(Failed(Code::kIo, "create", path).error());
   return std::make_unique<SimulatedFile>(*this, path, content);
 }
 
 Result<std::unique_ptr<storage::File>> SimulatedDisk::Open(const std::string& path) {
-  if (Status status = Check("open", path); !status) return tl::unexpected(status.error());
+  if (Status status = Check("open", path); !status) return std::unexpected(status.error());
   const auto found = files_.find(path);
   if (found == files_.end()) return NoSuchPath(path);
   return std::make_unique<SimulatedFile>(*this, path, found->second);
@@ -203,7 +203,7 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::Open(const std::string& pa
 
 Status SimulatedDisk::Remove(const std::string& path) {
   const Result<Fate> fate = Begin("remove", path);
-  if (!fate) return tl::unexpected(fate.error());
+  if (!fate) return std::unexpected(fate.error());
   const bool power_goes = *fate == Fate::kPowerGoes;
   if (power_goes && random_.Percent(50)) return Failed(Code::kIo, "remove", path);
   if (files_.erase(path) == 0) return NoSuchPath(path);
@@ -212,7 +212,7 @@ Status SimulatedDisk::Remove(const std::string& path) {
 
 Status SimulatedDisk::Rename(const std::string& from, const std::string& to) {
   const Result<Fate> fate = Begin("rename", to);
-  if (!fate) return tl::unexpected(fate.error());
+  if (!fate) return std::unexpected(fate.error());
   const bool power_goes = *fate == Fate::kPowerGoes;
   if (power_goes && random_.Percent(50)) return Failed(Code::kIo, "rename", to);
   if (const auto file = files_.extract(from)) {
@@ -228,7 +228,7 @@ Status SimulatedDisk::Rename(const std::string& from, const std::string& to) {
 Status SimulatedDisk::RenameDirectory(const std::string& from, const std::string& to) {
   if (!directories_.contains(from)) return NoSuchPath(from);
   if (files_.contains(to) || !NamesIn(to).empty())
-    return tl::unexpected(Error{Code::kIo, to + " is not an empty directory", ENOTEMPTY});
+    return std::unexpected(Error{Code::kIo, to + " is not an empty directory", ENOTEMPTY});
   const auto renamed = [&](const std::string& path) {
     return path == from || path.starts_with(from + "/") ? to + path.substr(from.size()) : path;
   };
@@ -250,7 +250,7 @@ Status SimulatedDisk::MakeDirectory(const std::string& path) {
 }
 
 Result<std::vector<std::string>> SimulatedDisk::List(const std::string& directory) const {
-  if (Status status = Check("list", directory); !status) return tl::unexpected(status.error());
+  if (Status status = Check("list", directory); !status) return std::unexpected(status.error());
   return NamesIn(directory);
 }
 
@@ -294,7 +294,7 @@ Result<std::unique_ptr<storage::File>> SimulatedDisk::Lock(const std::string& pa
 Status SimulatedDisk::Link(const std::string& from, const std::string& to) {
   if (Status status = Check("link", to); !status) return status;
   if (!files_.contains(from)) return NoSuchPath(from);
-  if (Exists(to)) return tl::unexpected(Error{Code::kIo, to + " exists", EEXIST});
+  if (Exists(to)) return std::unexpected(Error{Code::kIo, to + " exists", EEXIST});
   files_[to] = files_.at(from);
   AddParents(to);
   return {};

@@ -48,7 +48,7 @@ struct Change {
   const std::string& operand() const { return context.arguments.operands.front(); }
   Status Request(const std::vector<std::string>& command) const {
     const Result<client::Reply> reply = session.Call(command, kRequestPatienceMs);
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     return {};
   }
   Status Report(const std::string& message, const Nodes& nodes = {}) const {
@@ -64,7 +64,7 @@ Result<Nodes> NamedNodes(const Change& change) {
     if (change.context.arguments.Has("if-member") && NodesNamed(change.status, name).empty())
       continue;
     const Result<Field> node = FindNode(change.status, name);
-    if (!node) return tl::unexpected(node.error());
+    if (!node) return std::unexpected(node.error());
     nodes.Add(*node);
   }
   return nodes;
@@ -73,17 +73,17 @@ Result<Nodes> NamedNodes(const Change& change) {
 template <Status (*Step)(const Change&, const Nodes&)>
 Status WithNodes(const Change& change) {
   const Result<Nodes> nodes = NamedNodes(change);
-  if (!nodes) return tl::unexpected(nodes.error());
+  if (!nodes) return std::unexpected(nodes.error());
   return Step(change, *nodes);
 }
 
 template <Status (*Step)(const Change&)>
 Status InCluster(Context& context) {
   const Result<int64_t> limit_s = context.arguments.Number("wait", 1, INT32_MAX, 0);
-  if (!limit_s) return tl::unexpected(limit_s.error());
+  if (!limit_s) return std::unexpected(limit_s.error());
   Session session(context);
   const Result<Field> status = session.RefreshCluster(/*with_partitions=*/true);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return Step({context, session, *status, *limit_s});
 }
 
@@ -194,7 +194,7 @@ Status Remove(const Change& change, const Nodes& nodes) {
 
 Status Failover(const Change& change, const Nodes& nodes) {
   const Result<int64_t> hold_s = change.context.arguments.Number("hold", 0, 86400, 600);
-  if (!hold_s) return tl::unexpected(hold_s.error());
+  if (!hold_s) return std::unexpected(hold_s.error());
   const Result<client::Reply> moved = change.session.Call(
       {"CLUSTER", "HANDOVER", nodes.ids[0], "HOLD", std::to_string(*hold_s)}, kRequestPatienceMs);
   if (!moved) {
@@ -259,7 +259,7 @@ Status Recover(const Change& change, const Nodes& named) {
     SleepMs(500);
     reply = change.session.Call(command, kRequestPatienceMs);
   }
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   const std::string outcome = Field(&*reply).text();
   return change.Report("Gave up " + Join(gone.names) + ": " +
                            outcome.substr(outcome.starts_with("OK ") ? 3 : 0) + ".",
@@ -283,7 +283,7 @@ Status Resize(const Change& change, const std::string& verb, const std::string& 
 
 Status SetReplicas(const Change& change) {
   const Result<int64_t> count = NumberIn("The number of replicas", change.operand(), 1, 9);
-  if (!count) return tl::unexpected(count.error());
+  if (!count) return std::unexpected(count.error());
   const std::string value = std::to_string(*count);
   const Field present = change.status["cluster"]["replication-factor"];
   if (static_cast<uint64_t>(*count) < present.number()) {
@@ -300,7 +300,7 @@ Status SetPartitions(const Change& change) {
   const std::string& value = change.operand();
   if (value != "auto") {
     const Result<int64_t> count = NumberIn("The number of partitions", value, 1, 4096);
-    if (!count) return tl::unexpected(count.error());
+    if (!count) return std::unexpected(count.error());
   }
   return Resize(change, "PARTITIONS", value, "partitions " + value);
 }
@@ -327,7 +327,7 @@ Status Acknowledge(const Change& change) {
 
 Status Wait(const Change& change) {
   const Result<int64_t> wanted = change.context.arguments.Number("nodes", 1, INT32_MAX, 1);
-  if (!wanted) return tl::unexpected(wanted.error());
+  if (!wanted) return std::unexpected(wanted.error());
   const auto step = [&wanted](Field status) -> Result<Progress> {
     const auto up = std::ranges::count_if(status["nodes"].items(),
                                           [](Field node) { return node["health"].text() == "up"; });

@@ -103,7 +103,7 @@ Status ShowStatus(Context& context) {
   const bool with_partitions = context.arguments.Has("partitions");
   Session session(context);
   const Result<Field> status = session.Refresh(with_partitions);
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   context.terminal.PrintJson(status->ToJson());
   context.terminal.Print(Headline(*status) + Totals(*status) + "\n" + NodeTable(*status) +
                          (with_partitions ? "\n" + PartitionTable(*status) : "") +
@@ -113,7 +113,7 @@ Status ShowStatus(Context& context) {
 
 Status Check(Context& context) {
   const Result<int64_t> wait_s = context.arguments.Number("wait", 0, 86400, 0);
-  if (!wait_s) return tl::unexpected(wait_s.error());
+  if (!wait_s) return std::unexpected(wait_s.error());
   const uint64_t deadline_ms = base::ReadAwakeMs() + static_cast<uint64_t>(*wait_s) * 1000;
   Session session(context);
   ProgressBar bar(context.terminal);
@@ -125,7 +125,7 @@ Status Check(Context& context) {
     bar.Show("Waiting", 0, 0, status ? (*status)["summary"].text() : status.error().message);
     SleepMs(500);
   }
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   const std::string verdict = (*status)["verdict"].text();
   const std::string open =
       context.arguments.Has("production") ? Findings(*status, "checklist") : "";
@@ -186,11 +186,11 @@ std::string OnScreen(std::string_view text) {
 
 Result<std::string> TopFrame(Context& context, Session& session) {
   const Result<Field> status = session.Refresh();
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   const uint64_t since_ms = std::max<uint64_t>((*status)["time-ms"].number(), 60'000) - 60'000;
   const Result<client::Reply> history = session.Call(
       {"OVERVIEW", "HISTORY", "SINCE", std::to_string(since_ms)}, context.connector.timeout_ms());
-  if (!history) return tl::unexpected(history.error());
+  if (!history) return std::unexpected(history.error());
   context.terminal.PrintJson(
       {{"status", status->ToJson()}, {"history", Field(&*history).ToJson()}});
   return Headline(*status) + Totals(*status) + "\n" + LoadTable(*status) +
@@ -199,15 +199,15 @@ Result<std::string> TopFrame(Context& context, Session& session) {
 
 Status Top(Context& context) {
   const Result<int64_t> interval_s = context.arguments.Number("interval", 1, 3600, 2);
-  if (!interval_s) return tl::unexpected(interval_s.error());
+  if (!interval_s) return std::unexpected(interval_s.error());
   const Result<int64_t> count = context.arguments.Number("count", 1, INT32_MAX, INT64_MAX);
-  if (!count) return tl::unexpected(count.error());
+  if (!count) return std::unexpected(count.error());
   Session session(context);
   for (int64_t i = 0; i < *count && std::ferror(stdout) == 0; ++i) {
     if (i != 0) SleepMs(static_cast<uint64_t>(*interval_s) * 1000);
     const Result<std::string> frame = TopFrame(context, session);
     if (!frame && (i == 0 || frame.error().kind == Failure::Kind::kFailed))
-      return tl::unexpected(frame.error());
+      return std::unexpected(frame.error());
     if (!frame && context.terminal.json()) context.terminal.PrintFailure(frame.error());
     const std::string text = frame ? *frame : Printable(frame.error().message) + "\n";
     context.terminal.Print(context.terminal.IsScreen() ? OnScreen(text) : text + "\n");

@@ -35,13 +35,13 @@ Status Session::Connect() {
     if (std::ranges::count(avoided_, member.id) != 0) continue;
     opened = context_.connector.Connect(member.host, member.port);
   }
-  if (!opened) return tl::unexpected(opened.error());
+  if (!opened) return std::unexpected(opened.error());
   connection_.emplace(std::move(*opened));
   return {};
 }
 
 Result<client::Reply> Session::Call(const std::vector<std::string>& command, uint64_t patience_ms) {
-  if (Status connected = Connect(); !connected) return tl::unexpected(connected.error());
+  if (Status connected = Connect(); !connected) return std::unexpected(connected.error());
   Result<client::Reply> reply = Exchange(*connection_, command, patience_ms);
   if (!reply && reply.error().kind != Failure::Kind::kFailed) connection_.reset();
   return reply;
@@ -116,14 +116,14 @@ Status Session::Await(const std::string& what, int64_t limit_s,
   Progress progress;
   for (bool is_lost = false;; SleepMs(kPollEveryMs)) {
     const Result<Field> status = Refresh();
-    const Result<Progress> next = status ? step(*status) : tl::unexpected(status.error());
+    const Result<Progress> next = status ? step(*status) : std::unexpected(status.error());
     if (next) {
       if (next->left == 0) return {};
       progress = *next;
       reached_ms = base::ReadAwakeMs();
     } else if (next.error().kind != Failure::Kind::kUnreachable ||
                base::ReadAwakeMs() - reached_ms > kUnreachableMsMax) {
-      return tl::unexpected(next.error());
+      return std::unexpected(next.error());
     } else {
       progress.detail = next.error().message;
       if (!is_lost) context_.terminal.Note(progress.detail + " Trying again.");

@@ -77,7 +77,7 @@ Result<std::string> Archive::Fetch(const std::string& name, PendingFile& copy) c
   if (!IsRemote(folder_)) return PathOf(name);
   Status status = copy.Create(ScratchFolder());
   if (status) status = Rclone({"cat", "--", PathOf(name)}, -1, copy.descriptor());
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (lseek(copy.descriptor(), 0, SEEK_END) == 0)
     return Fail(PathOf(name) + " is missing or empty");
   return copy.path();
@@ -103,7 +103,7 @@ Result<std::vector<std::string>> Archive::ListRemote() const {
   PendingFile listing;
   Status status = listing.Create(ScratchFolder());
   if (status) status = Rclone({"lsf", "--files-only", "--", folder_}, -1, listing.descriptor());
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   const off_t size = lseek(listing.descriptor(), 0, SEEK_END);
   if (size < 0 || size > kListingBytesMax) return Fail(folder_ + " holds too many files to list");
   std::string text(static_cast<size_t>(size), '\0');

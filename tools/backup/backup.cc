@@ -38,12 +38,12 @@ class Download {
       }
       if (status) return written_;
       if (is_final_ || attempt == kAttemptsMax || (file_ == nullptr && written_ > 0))
-        return tl::unexpected(status.error());
+        return std::unexpected(status.error());
       context_.terminal.Note("Trying again: " + status.error().message);
       sleep(attempt);
       written_ = 0;
       const Status cleared = file_ != nullptr ? file_->Clear() : Status();
-      if (!cleared) return tl::unexpected(cleared.error());
+      if (!cleared) return std::unexpected(cleared.error());
     }
   }
 
@@ -51,7 +51,7 @@ class Download {
   Status Attempt(bool is_first) {
     auto node = context_.connector.Connect();
     is_final_ = !node && is_first;
-    if (!node) return tl::unexpected(node.error());
+    if (!node) return std::unexpected(node.error());
     Fields fields;
     if (!context_.arguments.Has("no-users")) {
       if (const auto read = ReadUsers(*node, fields); !read)
@@ -74,7 +74,7 @@ class Download {
       const auto bytes = node->ReadSome(relay.missing());
       if (!bytes) return Failed(bytes.error(), "receive the snapshot", "");
       const Result<std::string> passed = relay.Pass(*bytes);
-      if (!passed) return tl::unexpected(passed.error());
+      if (!passed) return std::unexpected(passed.error());
       if (Status status = Write(*passed); !status) return status;
       bar.Show("Receiving", *size - relay.missing(), *size, administration::Bytes(written_));
     } while (relay.missing() > 0);
@@ -107,16 +107,16 @@ class Download {
                                    administration::ProgressBar& bar) const {
     if (context_.arguments.Has("valkey")) {  // A replica that runs Valkey says the same.
       if (const auto reply = node.Call({"REPLCONF", "version", "9.0.0"}); !reply)
-        return tl::unexpected(reply.error());
+        return std::unexpected(reply.error());
     }
     if (const auto reply = node.Call({"REPLCONF", "rdb-only", "1", "capa", "loomcache-incomplete"});
         !reply)
-      return tl::unexpected(reply.error());
-    if (const auto sent = node.Send({"SYNC"}); !sent) return tl::unexpected(sent.error());
+      return std::unexpected(reply.error());
+    if (const auto sent = node.Send({"SYNC"}); !sent) return std::unexpected(sent.error());
     while (true) {
       bar.Show("The server is taking a snapshot", 0, 0);
       const auto line = node.ReadLine();
-      if (!line) return tl::unexpected(line.error());
+      if (!line) return std::unexpected(line.error());
       if (line->empty()) continue;
       if (line->front() == '-') return client::Fail(client::Code::kRefused, line->substr(1));
       const auto size = base::ParseNumber<uint64_t>(std::string_view(*line).substr(1));
@@ -169,7 +169,7 @@ Result<std::vector<std::string>> DeleteOldBackups(const Location& location, size
   names->resize(names->size() - std::min(names->size(), keep - 1));
   for (const std::string& name : *names) {
     if (const Status status = location.archive.Remove(name); !status)
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
   }
   return names;
 }
@@ -179,9 +179,9 @@ Result<std::vector<std::string>> DeleteOldBackups(const Location& location, size
 Status Backup(administration::Context& context) {
   const uint64_t started_ms = base::ReadAwakeMs();
   Result<Location> location = LocationOf(context.arguments, "into");
-  if (!location) return tl::unexpected(location.error());
+  if (!location) return std::unexpected(location.error());
   const Result<int64_t> keep = context.arguments.Number("keep", 1, 1'000'000, 0);
-  if (!keep) return tl::unexpected(keep.error());
+  if (!keep) return std::unexpected(keep.error());
   if (context.arguments.Has("valkey") && context.arguments.Has("redis-indexes")) {
     return Fail("Valkey cannot load Redis's search indexes: give --valkey or --redis-indexes",
                 administration::Failure::Kind::kUsage);
@@ -202,7 +202,7 @@ Status Backup(administration::Context& context) {
   }
   Download download(context, is_piped ? nullptr : &file);
   const Result<uint64_t> size = download.Run();
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   if (!is_piped) {
     // It must not replace a whole backup, or count as the newest one.
     if (download.missing_keys() != 0) location->name += ".incomplete";

@@ -56,7 +56,7 @@ Status KeyTransfer::ForEachBatch(std::string_view title, base::FunctionRef<Statu
     batch.clear();
     batch_bytes = 0;
     if (status) return {};
-    return tl::unexpected(storage::Error{storage::Code::kIo, status.error().message});
+    return std::unexpected(storage::Error{storage::Code::kIo, status.error().message});
   };
   if (const auto read = copier::ReadRdb(file_, visitor); !read) return Fail(read.error().what);
   return handle(batch);
@@ -89,7 +89,7 @@ Status KeyTransfer::Load() {
       commands.push_back({key.database, std::move(words)});
     }
     const auto replies = Run(std::move(commands));
-    return replies ? Status() : tl::unexpected(replies.error());
+    return replies ? Status() : std::unexpected(replies.error());
   });
 }
 
@@ -97,7 +97,7 @@ Result<Comparison> KeyTransfer::Compare() {
   Comparison comparison;
   const Status status =
       ForEachBatch("Comparing", [&](Batch& batch) { return CompareBatch(batch, comparison); });
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return comparison;
 }
 
@@ -118,7 +118,7 @@ Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
   std::vector<copier::KeyCommand> commands;
   if (batch.empty()) return {};
   const Result<std::optional<bool>> large = CompareLarge(batch.back());  // It ends its batch.
-  if (!large) return tl::unexpected(large.error());
+  if (!large) return std::unexpected(large.error());
   const auto is_compared = [&](const copier::RdbKey& key) {
     return large->has_value() && &key == &batch.back();
   };
@@ -128,7 +128,7 @@ Status KeyTransfer::CompareBatch(const Batch& batch, Comparison& comparison) {
     if (!key.tags.empty()) commands.push_back({key.database, {"CACHE.TAGS", key.name}});
   }
   const auto replies = Run(std::move(commands));
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   const int64_t now_ms = target_.NowMs() + kClockSkewMs;
   auto reply = replies->begin();
   for (const copier::RdbKey& key : batch) {

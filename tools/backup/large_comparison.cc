@@ -79,7 +79,7 @@ class LargeComparison {
     const copier::KeyCommand command{key_.database, copier::OnKey(key_, name, arguments).words};
     auto replies = target_.Run({command});
     if (!replies) {
-      is_equal_ = tl::unexpected(replies.error());
+      is_equal_ = std::unexpected(replies.error());
       return {};
     }
     client::Reply& reply = replies->front();

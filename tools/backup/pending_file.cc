@@ -11,8 +11,8 @@
 
 namespace backup {
 
-tl::unexpected<administration::Failure> SystemFailure(std::string_view verb,
-                                                      std::string_view path) {
+std::unexpected<administration::Failure> SystemFailure(std::string_view verb,
+                                                       std::string_view path) {
   const std::string why = std::strerror(errno);
   return Fail("cannot " + std::string(verb) + " " + std::string(path) + ": " + why);
 }

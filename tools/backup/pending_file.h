@@ -13,7 +13,8 @@ using administration::Result;
 using administration::Status;
 
 // A failure with the text of errno.
-tl::unexpected<administration::Failure> SystemFailure(std::string_view verb, std::string_view path);
+std::unexpected<administration::Failure> SystemFailure(std::string_view verb,
+                                                       std::string_view path);
 Status WriteAll(int descriptor, std::string_view bytes, std::string_view path);
 
 // The folder for files on their way to or from a remote: $TMPDIR, or /var/tmp.

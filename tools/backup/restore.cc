@@ -52,7 +52,7 @@ class Restoration {
     if (status) status = PlanIndexes();
     if (status) status = Check();
     if (status) status = context_.arguments.Has("overwrite") ? Empty() : RefuseOtherData();
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     if (status = Load(); !status) {
       return Fail("the restore is incomplete, and can be run again: " + status.error().message);
     }
@@ -76,7 +76,7 @@ class Restoration {
     keys_.set_pattern(pattern);
     Status status = keys_.Load();
     if (status) status = CompareKeys();
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     if (result_.equal + result_.expired == 0)
       return Fail("no key of the backup matches " + pattern);
     return RestoreReport{.keys = result_.equal, .expired = result_.expired, .notes = {}};
@@ -99,7 +99,7 @@ class Restoration {
     if (!lists) return Fail(lists.error().message + ". To restore no users, use --no-users.");
     const std::string& own = context_.connector.url().user;
     const Result<client::Reply> setup = AskIfKnown({"OVERVIEW", "SETUP"});
-    if (!setup) return tl::unexpected(setup.error());
+    if (!setup) return std::unexpected(setup.error());
     users_ = PlanUsers(source_.fields, {.own = own.empty() ? "default" : own,
                                         .lists = *lists,
                                         .configured = setup->Get("configured-users")});
@@ -127,13 +127,13 @@ class Restoration {
     if (const auto selected = target_.UseDatabase(source_.last_database); !selected)
       return Fail(selected.error().what);
     const auto memory = Everywhere({"INFO", "memory"});
-    if (!memory) return tl::unexpected(memory.error());
+    if (!memory) return std::unexpected(memory.error());
     const bool in_pieces = source_.largest_unstaged_bytes < source_.largest_value_bytes &&
                            target_.TakesPieces(source_.last_key);
     Status status = CheckValueSizes(source_, in_pieces, present_settings_, *memory);
     if (status && !context_.arguments.Has("no-memory-check")) {
       const Result<client::Reply> overview = AskIfKnown({"OVERVIEW", "STATUS", "BRIEF"});
-      if (!overview) return tl::unexpected(overview.error());
+      if (!overview) return std::unexpected(overview.error());
       status = CheckMemory(source_, *overview, WillCompress());
     }
     if (status) status = CheckLibraries(source_.libraries);
@@ -141,7 +141,7 @@ class Restoration {
     if (status) status = CheckSettings(settings_);
     if (!status) return status;
     auto node = context_.connector.Connect();
-    if (!node) return tl::unexpected(node.error());
+    if (!node) return std::unexpected(node.error());
     return CheckRights(*node, SampleCommands());
   }
 
@@ -198,7 +198,7 @@ class Restoration {
 
   Result<uint64_t> CountKeys() {
     const auto replies = Everywhere({"INFO", "keyspace"});
-    if (!replies) return tl::unexpected(replies.error());
+    if (!replies) return std::unexpected(replies.error());
     uint64_t count = 0;
     for (const client::Reply& reply : *replies) {
       for (const auto& [database, facts] : client::ParseInfo(reply.text)) {
@@ -222,7 +222,7 @@ class Restoration {
 
   Result<uint64_t> CountOtherLibraries() {
     const auto lists = Everywhere({"FUNCTION", "LIST", "WITHCODE"});
-    if (!lists) return tl::unexpected(lists.error());
+    if (!lists) return std::unexpected(lists.error());
     return std::ranges::count_if(lists->front().elements, [this](const client::Reply& library) {
       return std::ranges::count(source_.libraries, library.Get("library_code").text) == 0;
     });
@@ -230,15 +230,15 @@ class Restoration {
 
   Status RefuseOtherData() {
     const Result<uint64_t> libraries = CountOtherLibraries();
-    if (!libraries) return tl::unexpected(libraries.error());
+    if (!libraries) return std::unexpected(libraries.error());
     Result<uint64_t> others = CountKeys();
     if (others && *others > 0) {
       const Result<Comparison> found = keys_.Compare();
-      if (!found) return tl::unexpected(found.error());
+      if (!found) return std::unexpected(found.error());
       others = CountKeysBeyond(found->equal + found->untagged);
       if (others) others = std::max(*others, found->different);
     }
-    if (!others) return tl::unexpected(others.error());
+    if (!others) return std::unexpected(others.error());
     if (*others == 0 && *libraries == 0) return {};
     return Fail("the target holds data that is not in the backup (keys: " + Count(*others) +
                 ", function libraries: " + Count(*libraries) +
@@ -248,7 +248,7 @@ class Restoration {
   Status Empty() {
     const Result<uint64_t> keys = CountKeys();
     const Result<uint64_t> libraries = keys ? CountOtherLibraries() : keys;
-    if (!libraries) return tl::unexpected(libraries.error());
+    if (!libraries) return std::unexpected(libraries.error());
     const auto indexes = copier::ListDefinitions(target_);  // It fails on a server without search.
     if (*keys + *libraries > 0 || (indexes && !indexes->empty())) {
       Status confirmed =
@@ -263,7 +263,7 @@ class Restoration {
   Status RunAll(const std::vector<client::Words>& commands) {
     for (const client::Words& command : commands) {
       if (const auto replies = Everywhere(command); !replies)
-        return tl::unexpected(replies.error());
+        return std::unexpected(replies.error());
     }
     return {};
   }
@@ -289,7 +289,7 @@ class Restoration {
 
   Status CompareKeys() {
     const Result<Comparison> found = keys_.Compare();
-    if (!found) return tl::unexpected(found.error());
+    if (!found) return std::unexpected(found.error());
     result_ = *found;
     if (!found->example.empty()) {
       return Fail("the target differs from the backup (missing keys: " + Count(found->missing) +
@@ -303,7 +303,7 @@ class Restoration {
   Status Verify() {
     if (Status compared = CompareKeys(); !compared) return compared;
     const Result<uint64_t> others = CountKeysBeyond(result_.equal + result_.expired);
-    if (!others) return tl::unexpected(others.error());
+    if (!others) return std::unexpected(others.error());
     if (*others == 0) return {};
     return Fail("the target holds keys that are not in the backup (" + Count(*others) +
                 "), so clients have written to it.");
@@ -322,7 +322,7 @@ class Restoration {
 
 Result<RestoreReport> RestoreInto(administration::Context& context, const SourceFile& source) {
   // This chooses among the addresses, asks for a password, and explains a failure.
-  if (const auto node = context.connector.Connect(); !node) return tl::unexpected(node.error());
+  if (const auto node = context.connector.Connect(); !node) return std::unexpected(node.error());
   auto target = copier::Target::Open(context.connector.url());
   if (!target) return Fail(target.error().what);
   return Restoration(context, source, *target).Run();
@@ -345,13 +345,13 @@ Status Restore(administration::Context& context) {
   if (takes_some && (context.arguments.Has("overwrite") || context.arguments.Has("check")))
     return Fail("--match excludes --overwrite and --check", administration::Failure::Kind::kUsage);
   const Result<Location> location = LocationOf(context.arguments, "latest");
-  if (!location) return tl::unexpected(location.error());
+  if (!location) return std::unexpected(location.error());
   const Result<SourceFile> source = OpenSourceFile(*location, context.terminal);
-  if (!source) return tl::unexpected(source.error());
+  if (!source) return std::unexpected(source.error());
   const bool only_checks = context.arguments.Has("check");
   Result<RestoreReport> report =
       only_checks ? Result<RestoreReport>(DescribeSource(*source)) : RestoreInto(context, *source);
-  if (!report) return tl::unexpected(report.error());
+  if (!report) return std::unexpected(report.error());
   report->notes.insert(report->notes.end(), source->warnings.begin(), source->warnings.end());
 
   const uint64_t duration_ms = base::ReadAwakeMs() - started_ms;

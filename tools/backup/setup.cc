@@ -47,7 +47,7 @@ bool NeedsNoPassword(std::string_view line) {
 
 client::Status ReadUsers(client::Connection& node, Fields& fields) {
   const auto users = node.Call({"ACL", "LIST"});
-  if (!users) return tl::unexpected(users.error());
+  if (!users) return std::unexpected(users.error());
   for (const client::Reply& line : users->elements) fields.emplace_back(kUserField, line.text);
   return {};
 }
@@ -55,7 +55,7 @@ client::Status ReadUsers(client::Connection& node, Fields& fields) {
 client::Status ReadSettings(client::Connection& node, Fields& fields) {
   // CONFIG GET would need a right that also shows passwords.
   const auto setup = node.Call({"OVERVIEW", "SETUP"});
-  if (!setup) return tl::unexpected(setup.error());
+  if (!setup) return std::unexpected(setup.error());
   const client::Reply& values = setup->Get("settings");
   const auto defaults = server::Config::Load({});
   if (!defaults) return client::Fail(client::Code::kInvalid, "the default settings are invalid");

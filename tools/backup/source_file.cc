@@ -31,7 +31,7 @@ Result<std::string> CopyStandardInput(PendingFile& copy) {
     if (size < 0 && errno != EINTR) return SystemFailure("read", "standard input");
     if (size > 0) status = copy.Append({buffer.data(), static_cast<size_t>(size)});
   }
-  return tl::unexpected(status.error());
+  return std::unexpected(status.error());
 }
 
 // The backup's settings precede its keys, and decide how much memory a collection takes.
@@ -65,7 +65,7 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
     item = storage::rdb::DecodeItem(key.name, in, options);
   }
   if (!item) {
-    return tl::unexpected(storage::Error{
+    return std::unexpected(storage::Error{
         storage::Code::kCorrupt, "the value of '" + key.name.substr(0, 100) + "' is malformed"});
   }
   constexpr size_t kTableBytesPerKey = 10;
@@ -94,8 +94,8 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
   const auto count = [&](std::string_view text) -> storage::Status {
     kept_bytes += text.size() + sizeof(Fields::value_type);
     if (kept_bytes <= kKeptBytesMax) return {};
-    return tl::unexpected(storage::Error{storage::Code::kInvalid,
-                                         "its functions, users and settings exceed 256 MiB"});
+    return std::unexpected(storage::Error{storage::Code::kInvalid,
+                                          "its functions, users and settings exceed 256 MiB"});
   };
   storage::Thresholds thresholds;
   server::SourceIndexes indexes;
@@ -137,7 +137,7 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
 Result<SourceFile> OpenSourceFile(Location location, administration::Terminal& terminal) {
   if (location.name.empty()) {
     const auto names = location.archive.List(location.series);
-    if (!names) return tl::unexpected(names.error());
+    if (!names) return std::unexpected(names.error());
     if (names->empty())
       return Fail("there is no backup like " + location.archive.PathOf(location.series + "-*.rdb"));
     location.name = names->back();
@@ -146,14 +146,14 @@ Result<SourceFile> OpenSourceFile(Location location, administration::Terminal& t
   PendingFile copy;  // The file stays readable after this is closed, because it is open again.
   const Result<std::string> path =
       is_piped ? CopyStandardInput(copy) : location.archive.Fetch(location.name, copy);
-  if (!path) return tl::unexpected(path.error());
+  if (!path) return std::unexpected(path.error());
   auto file = inspector::MakeReadOnlyDisk()->Open(*path);
   if (!file) return Fail("cannot read " + file.error().what);
   SourceFile source;
   source.title = is_piped ? "standard input" : location.archive.PathOf(location.name);
   source.file = std::move(*file);
   if (const Status status = CheckContents(source, terminal); !status)
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   return source;
 }
 

@@ -36,10 +36,10 @@ Result<Connection> Connection::Open(const Url& url, const Address& address,
                                     const ConnectOptions& options) {
   Result<std::unique_ptr<Socket>> socket =
       Socket::Open(address, url.tls, options.connect_timeout_ms);
-  if (!socket) return tl::unexpected(socket.error());
+  if (!socket) return std::unexpected(socket.error());
   Connection connection(address, std::move(*socket), options.connect_timeout_ms);
   if (Status status = connection.LogIn(url, options.protocol); !status)
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   connection.set_timeout_ms(options.timeout_ms);
   return connection;
 }
@@ -53,13 +53,13 @@ Status Connection::LogIn(const Url& url, int protocol) {
   }
   if (protocol != 2) steps.push_back({"HELLO", std::to_string(protocol)});
   for (const Words& step : steps) {
-    if (const Result<Reply> reply = Call(step); !reply) return tl::unexpected(reply.error());
+    if (const Result<Reply> reply = Call(step); !reply) return std::unexpected(reply.error());
   }
   return {};
 }
 
 Result<Reply> Connection::Call(const Words& words) {
-  if (Status sent = Send(words); !sent) return tl::unexpected(sent.error());
+  if (Status sent = Send(words); !sent) return std::unexpected(sent.error());
   Result<Reply> reply = Read();
   if (reply && reply->is_error()) return Fail(Code::kRefused, reply->text);
   return reply;
@@ -68,11 +68,11 @@ Result<Reply> Connection::Call(const Words& words) {
 Result<std::vector<Reply>> Connection::Pipeline(std::span<const Words> commands) {
   std::string wire;
   for (const Words& words : commands) AppendCommand(wire, words);
-  if (Status sent = SendBytes(wire); !sent) return tl::unexpected(sent.error());
+  if (Status sent = SendBytes(wire); !sent) return std::unexpected(sent.error());
   std::vector<Reply> replies;
   while (replies.size() < commands.size()) {
     Result<Reply> reply = Read();
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     replies.push_back(std::move(*reply));
   }
   return replies;
@@ -85,7 +85,7 @@ Status Connection::Send(const Words& words) {
 }
 
 Status Connection::SendBytes(std::string_view wire) {
-  if (broken_) return tl::unexpected(*broken_);
+  if (broken_) return std::unexpected(*broken_);
   if (Status sent = socket_->Send(wire, timeout_ms_); !sent) return Break(sent.error());
   return {};
 }
@@ -95,7 +95,7 @@ Result<Reply> Connection::Read() { return ReadNested(0); }
 Result<Reply> Connection::ReadNested(int depth) {
   using Type = Reply::Type;
   const Result<std::string> line = ReadLine();
-  if (!line) return tl::unexpected(line.error());
+  if (!line) return std::unexpected(line.error());
   if (line->empty() || depth > kDepthMax) return BreakAt(*line);
   const char kind = line->front();
   std::string rest = line->substr(1);
@@ -128,7 +128,7 @@ Result<Reply> Connection::ReadBulk(char kind, size_t size) {
     reply.text += *bytes;
   }
   const Result<std::string> end = ReadLine();
-  if (!end) return tl::unexpected(end.error());
+  if (!end) return std::unexpected(end.error());
   if (!end->empty()) return BreakAt(*end);
   if (kind == '=') reply.text.erase(0, 4);  // The format, such as "txt:".
   return reply;
@@ -158,7 +158,7 @@ Result<std::string> Connection::ReadLine() {
 }
 
 Result<std::string_view> Connection::ReadSome(size_t size_max) {
-  if (Status filled = Fill(timeout_ms_); !filled) return tl::unexpected(filled.error());
+  if (Status filled = Fill(timeout_ms_); !filled) return std::unexpected(filled.error());
   const std::string_view bytes = unread_.substr(0, size_max);
   unread_.remove_prefix(bytes.size());
   return bytes;
@@ -166,27 +166,28 @@ Result<std::string_view> Connection::ReadSome(size_t size_max) {
 
 Result<bool> Connection::WaitForInput(int64_t timeout_ms) {
   const Status filled = Fill(timeout_ms);
-  if (broken_) return tl::unexpected(*broken_);
+  if (broken_) return std::unexpected(*broken_);
   return filled.has_value();
 }
 
 Status Connection::Fill(int64_t timeout_ms) {
-  if (broken_) return tl::unexpected(*broken_);
+  if (broken_) return std::unexpected(*broken_);
   if (!unread_.empty()) return {};
   const Result<size_t> size = socket_->Receive(buffer_, timeout_ms);
   if (!size)
-    return size.error().code == Code::kTimeout ? tl::unexpected(size.error()) : Break(size.error());
+    return size.error().code == Code::kTimeout ? std::unexpected(size.error())
+                                               : Break(size.error());
   unread_ = {buffer_.data(), *size};
   return {};
 }
 
-tl::unexpected<Error> Connection::Break(const Error& error) {
+std::unexpected<Error> Connection::Break(const Error& error) {
   broken_ = error;
   socket_.reset();
-  return tl::unexpected(error);
+  return std::unexpected(error);
 }
 
-tl::unexpected<Error> Connection::BreakAt(std::string_view bytes) {
+std::unexpected<Error> Connection::BreakAt(std::string_view bytes) {
   std::string shown(bytes.substr(0, 40));
   std::ranges::replace_if(
       shown, [](char c) { return c < ' ' || c > '~'; }, '?');

@@ -62,8 +62,8 @@ class Connection {
   Result<Reply> ReadNested(int depth);
   Result<Reply> ReadBulk(char kind, size_t size);
   Result<Reply> ReadElements(char kind, size_t count, int depth);
-  tl::unexpected<Error> Break(const Error& error);
-  tl::unexpected<Error> BreakAt(std::string_view bytes);
+  std::unexpected<Error> Break(const Error& error);
+  std::unexpected<Error> BreakAt(std::string_view bytes);
 
   Address address_;
   std::unique_ptr<Socket> socket_;

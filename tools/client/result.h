@@ -1,8 +1,8 @@
 // The error and result types of the client.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace client {
@@ -21,13 +21,13 @@ struct Error {
 };
 
 template <typename T>
-struct [[nodiscard]] Result : tl::expected<T, Error> {
-  using tl::expected<T, Error>::expected;
+struct [[nodiscard]] Result : std::expected<T, Error> {
+  using std::expected<T, Error>::expected;
 };
 using Status = Result<void>;
 
-inline tl::unexpected<Error> Fail(Code code, std::string what) {
-  return tl::unexpected(Error{code, std::move(what)});
+inline std::unexpected<Error> Fail(Code code, std::string what) {
+  return std::unexpected(Error{code, std::move(what)});
 }
 
 }  // namespace client

@@ -164,7 +164,7 @@ Status Socket::ContinueTls(int result, int64_t timeout_ms) {
   if (Status flushed = FlushTls(timeout_ms); !flushed) return flushed;
   char bytes[kTlsChunkBytes];
   const Result<size_t> size = ReceiveRaw(bytes, timeout_ms);
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   BIO_write(SSL_get_rbio(ssl_), bytes, static_cast<int>(*size));
   return {};
 }
@@ -196,7 +196,7 @@ Result<size_t> Socket::Receive(std::span<char> buffer, int64_t timeout_ms) {
     size_t size = 0;
     ERR_clear_error();
     if (SSL_read_ex(ssl_, buffer.data(), buffer.size(), &size) == 1) return size;
-    if (Status status = ContinueTls(0, timeout_ms); !status) return tl::unexpected(status.error());
+    if (Status status = ContinueTls(0, timeout_ms); !status) return std::unexpected(status.error());
   }
 }
 
@@ -237,7 +237,7 @@ Result<size_t> Socket::ReceiveRaw(std::span<char> buffer, int64_t timeout_ms) {
     if (const int error = errno; error != EAGAIN && error != EINTR) {
       return Fail(Code::kLost, "lost the connection to " + name_ + ": " + std::strerror(error));
     }
-    if (Status ready = Wait(POLLIN, timeout_ms); !ready) return tl::unexpected(ready.error());
+    if (Status ready = Wait(POLLIN, timeout_ms); !ready) return std::unexpected(ready.error());
   }
 }
 

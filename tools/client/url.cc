@@ -111,10 +111,10 @@ Result<Url> ParseUrl(std::string_view text) {
     url.address = {.host = Unescape(path), .port = 0};
   } else if (scheme == "redis" || url.tls.enabled) {
     Result<Address> address = ParseAddress(text);
-    if (!address) return tl::unexpected(address.error());
+    if (!address) return std::unexpected(address.error());
     url.address = *address;
     if (path.size() > 1)
-      return tl::unexpected(SetOption(url, "db", Unescape(path.substr(1))).error());
+      return std::unexpected(SetOption(url, "db", Unescape(path.substr(1))).error());
   } else {
     return Fail(Code::kInvalid, "a URL must begin with redis://, rediss:// or unix://");
   }
@@ -122,7 +122,7 @@ Result<Url> ParseUrl(std::string_view text) {
     std::string_view option = TakeUntil(query, '&');
     const std::string name = Unescape(TakeUntil(option, '='));
     if (Status set = SetOption(url, name, Unescape(option)); !set)
-      return tl::unexpected(set.error());
+      return std::unexpected(set.error());
   }
   return url;
 }

@@ -1,8 +1,9 @@
 # How our targets are compiled. docs/development/building.md gives the reasons and the times.
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and a scanned source cannot share a translation unit.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)  # A static library need not wait for those that it links.
 
@@ -85,11 +86,11 @@ function(loom_share_headers)
   endif()
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/headers.cc CONTENT "")
   add_library(loom_headers OBJECT ${PROJECT_BINARY_DIR}/headers.cc)
-  target_link_libraries(loom_headers PRIVATE loom_options tl::expected)
+  target_link_libraries(loom_headers PRIVATE loom_options)
   target_compile_options(loom_headers PRIVATE -pthread)  # Some targets get it from a library.
   target_precompile_headers(loom_headers PRIVATE <algorithm> <atomic> <charconv> <chrono> <deque> <functional> <map>
                             <memory> <optional> <set> <span> <string> <unordered_map> <unordered_set> <variant> <vector>
-                            <tl/expected.hpp>)
+                            <expected>)
   foreach(target IN LISTS ARGN)
     target_compile_options(${target} PRIVATE -pthread)
     target_precompile_headers(${target} REUSE_FROM loom_headers)

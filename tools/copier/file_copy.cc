@@ -19,8 +19,8 @@ constexpr char kFixAof[] = "redis-check-aof --fix cuts the file there, and drops
 
 using TakeCommand = base::FunctionRef<storage::Status(Command&)>;
 
-tl::unexpected<storage::Error> BadFile(const std::string& what) {
-  return tl::unexpected(storage::Error{storage::Code::kCorrupt, what});
+std::unexpected<storage::Error> BadFile(const std::string& what) {
+  return std::unexpected(storage::Error{storage::Code::kCorrupt, what});
 }
 
 Words WordsOf(const server::AofCommand& command) {
@@ -41,11 +41,11 @@ storage::Result<uint64_t> ReadCommands(server::FileInput& input, TakeCommand tak
     is_malformed = !stream.Take(WordsOf(read), static_cast<int64_t>(read.offset),
                                 static_cast<int64_t>(input.offset()), UnixMs(), commands);
     for (Command& command : commands) {
-      if (storage::Status taken = take(command); !taken) return tl::unexpected(taken.error());
+      if (storage::Status taken = take(command); !taken) return std::unexpected(taken.error());
     }
     commands.clear();
   }
-  if (input.error()) return tl::unexpected(*input.error());
+  if (input.error()) return std::unexpected(*input.error());
   if (!is_malformed && (input.reader().ok() || input.truncated())) {
     return stream.in_transaction() ? static_cast<uint64_t>(stream.complete()) : read.offset;
   }
@@ -65,11 +65,11 @@ storage::Result<RdbSummary> ReadFile(const server::RedisFile& file, bool is_last
   server::LoadProgress progress;
   server::FileInput input(*file.file, progress);
   const std::string head = input.Peek();
-  if (input.error()) return tl::unexpected(*input.error());
+  if (input.error()) return std::unexpected(*input.error());
   RdbSummary whole;
   if (server::HasRdbMagic(head)) {
     storage::Result<RdbSummary> summary = ReadRdb(*file.file, input, visitor);
-    if (!summary) return tl::unexpected(summary.error());
+    if (!summary) return std::unexpected(summary.error());
     whole = std::move(*summary);
     const bool is_hex = input.Peek().find_first_not_of("0123456789abcdef") == std::string::npos;
     if (input.size() - input.offset() == kEndMarkBytes && is_hex) return whole;
@@ -77,7 +77,7 @@ storage::Result<RdbSummary> ReadFile(const server::RedisFile& file, bool is_last
     return BadFile(server::DescribeWrongFile(head, "an RDB file or an append-only file"));
   }
   const storage::Result<uint64_t> end = ReadCommands(input, take);
-  if (!end) return tl::unexpected(end.error());
+  if (!end) return std::unexpected(end.error());
   if (*end == input.size()) return whole;
   const std::string cut =
       "offset " + std::to_string(*end) + ": the last command or transaction is incomplete";

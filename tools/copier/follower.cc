@@ -7,7 +7,7 @@ namespace copier {
 
 Status RefuseTarget(const Sides& sides, const Address& master) {
   const Result<Info> ours = sides.source.AskInfo(master, "default");
-  if (!ours) return tl::unexpected(ours.error());
+  if (!ours) return std::unexpected(ours.error());
   for (const Info& theirs : sides.keyspace.AskMasters()) {
     if (Field(*ours, "role") == "slave" &&
         Field(*ours, "master_replid") == PositionIn(theirs).replication_id) {

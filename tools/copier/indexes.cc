@@ -28,7 +28,7 @@ server::DefiningCommands CommandsIn(const Reply& list) {
 
 Result<server::DefiningCommands> ListDefinitions(Target& target) {
   const Result<Reply> list = target.RunOnAny({"FT._LIST", "DEFINITIONS"});
-  if (!list) return tl::unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   return CommandsIn(*list);
 }
 
@@ -39,7 +39,7 @@ Status Define(Target& target, const Words& command) {
     const Result<server::DefiningCommands> present = ListDefinitions(target);
     if (present && std::ranges::count(*present, command) > 0) return {};
   }
-  return tl::unexpected(reply.error());
+  return std::unexpected(reply.error());
 }
 
 bool FollowIndexes(const Command& command, server::SourceIndexes& indexes) {

@@ -27,7 +27,7 @@ Status ReadEvents(Connection& listener,
   if (Status sent = listener.Send({"UNSUBSCRIBE", "end"}); !sent) return sent;
   while (true) {
     const Result<Reply> message = listener.Read();
-    if (!message) return tl::unexpected(message.error());
+    if (!message) return std::unexpected(message.error());
     if (message->is_error()) return Fail(Code::kRefused, message->text);
     if (message->At(0).text == "unsubscribe") return {};
     const std::string_view channel = message->At(2).text;
@@ -59,10 +59,10 @@ Status KeyEvents::Start() {
     original_ = setting;
   }
   const Result<bool> tells_all = TellsAll();
-  if (!tells_all) return tl::unexpected(tells_all.error());
+  if (!tells_all) return std::unexpected(tells_all.error());
   if (!*tells_all) return {};
   Result<Connection> listener = Listen();
-  if (!listener) return tl::unexpected(listener.error());
+  if (!listener) return std::unexpected(listener.error());
   listener_ = std::move(*listener);
   return {};
 }
@@ -71,7 +71,7 @@ Result<Connection> KeyEvents::Listen() {
   Result<Connection> listener = Connection::Open(source_.url(), address_, {.timeout_ms = 60'000});
   if (!listener) return listener;
   const Result<Reply> reply = listener->Call({"PSUBSCRIBE", std::string(kEventPrefix) + "*__:*"});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   return listener;
 }
 
@@ -101,13 +101,13 @@ Result<bool> KeyEvents::Probe() {
   }
   commands.push_back({"exec"});
   Result<Connection> listener = Listen();
-  if (!listener) return tl::unexpected(listener.error());
+  if (!listener) return std::unexpected(listener.error());
   if (const auto replies = source_.Pipeline(address_, commands); !replies)
-    return tl::unexpected(replies.error());
+    return std::unexpected(replies.error());
   const Status read = ReadEvents(*listener, [&](const Key& key, std::string_view event) {
     if (key.name == name) unheard.erase(std::string(event));
   });
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   return unheard.empty();
 }
 
@@ -129,7 +129,7 @@ Status KeyEvents::Check(bool now) {
   if (!listener_ || (!is_readable_ && !now && SteadyMs() < next_probe_ms_)) return {};
   next_probe_ms_ = SteadyMs() + kProbeEveryMs;
   const Result<bool> tells_all = TellsAll();
-  if (!tells_all) return tl::unexpected(tells_all.error());
+  if (!tells_all) return std::unexpected(tells_all.error());
   if (*tells_all) return {};
   return Fail(Code::kInvalid, std::string("somebody has set ") + kEventsSetting +
                                   " back on the old server" + kBeginAnew);

@@ -124,7 +124,7 @@ void Keyspace::Scan(int database, base::FunctionRef<void(const Words&)> visit) {
     for (std::string cursor = "0"; !report_.stopped();) {
       const Result<Reply> reply =
           node.Ask(database, {"SCAN", cursor, "COUNT", std::to_string(kBatchCommands)});
-      if (!reply) return tl::unexpected(reply.error());
+      if (!reply) return std::unexpected(reply.error());
       Words names;
       for (const Reply& name : reply->At(1).elements) names.push_back(name.text);
       visit(names);
@@ -167,7 +167,7 @@ void Keyspace::DeleteLibrary(const std::string& name) {
     const Result<Reply> reply = node.Ask(0, {"FUNCTION", "DELETE", name});
     // The nodes of LoomCache share their functions.
     if (reply || reply.error().what.find("not found") != std::string::npos) return {};
-    return tl::unexpected(reply.error());
+    return std::unexpected(reply.error());
   }));
 }
 

@@ -110,12 +110,12 @@ std::optional<Positions> LiveCopy::SurveyIfDue() {
 
 Result<Positions> LiveCopy::Survey() {
   const Result<Source::Masters> masters = source_.FindMasters();
-  if (!masters) return tl::unexpected(masters.error());
-  if (Status adopted = Adopt(*masters); !adopted) return tl::unexpected(adopted.error());
+  if (!masters) return std::unexpected(masters.error());
+  if (Status adopted = Adopt(*masters); !adopted) return std::unexpected(adopted.error());
   Positions positions;
   for (auto& [slots, follower] : followers_) {
     const Result<Position> position = source_.AskPosition(follower.master(), follower.slots());
-    if (!position) return tl::unexpected(position.error());
+    if (!position) return std::unexpected(position.error());
     positions[slots] = *position;
   }
   return positions;

@@ -115,7 +115,7 @@ Result<std::string_view> MasterLink::Synchronise(Connection& connection) {
         break;
       case Event::kSend:
         if (Status sent = connection.SendBytes(handshake.text()); !sent)
-          return tl::unexpected(sent.error());
+          return std::unexpected(sent.error());
         break;
       case Event::kFullSync:
         transfer = std::make_shared<Transfer>();
@@ -143,7 +143,7 @@ Result<std::string_view> MasterLink::Receive(Connection& connection) {
   if (is_stopped_ || connection.address() != state().address)
     return Fail(Code::kLost, "the master has changed");
   const Result<bool> has_input = connection.WaitForInput(kLinkPollMs);
-  if (!has_input) return tl::unexpected(has_input.error());
+  if (!has_input) return std::unexpected(has_input.error());
   if (*has_input) {
     heard_ms_ = SteadyMs();
     return connection.ReadSome();

@@ -44,11 +44,11 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
   } else if (walker.key().type == rdb::ValueType::kModule) {
     const std::string unknown = walker.SkipModuleValue();
     if (refuses_other_modules && !unknown.empty())
-      return tl::unexpected(walker.RefuseModuleKey(unknown));
+      return std::unexpected(walker.RefuseModuleKey(unknown));
     if (!input.reader().ok()) return std::string();
   } else {
     const storage::Result<storage::ItemPtr> item = walker.TakeItem();
-    if (!item) return tl::unexpected(item.error());
+    if (!item) return std::unexpected(item.error());
     if ((*item)->is_empty_collection()) return std::string();
     if (walker.uses_template()) {  // No payload can refer to the file's templates.
       payload.clear();
@@ -62,9 +62,9 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
   payload.reserve(size + kSealBytes);  // Otherwise Seal would copy the value.
   payload.resize(size);
   const storage::Result<size_t> read = file.ReadAt(start, &payload[1], payload.size() - 1);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   if (*read != payload.size() - 1) {
-    return tl::unexpected(storage::Error{storage::Code::kIo, "the file shrank while it was read"});
+    return std::unexpected(storage::Error{storage::Code::kIo, "the file shrank while it was read"});
   }
   Seal(payload, walker.decoding().version);
   return payload;
@@ -99,7 +99,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
   storage::Status status = walker.ReadHeader();
   while (status) {
     const storage::Result<RdbWalker::Record> record = walker.Next();
-    if (!record) return tl::unexpected(record.error());
+    if (!record) return std::unexpected(record.error());
     switch (*record) {
       case RdbWalker::Record::kEnd:
         summary.size = input.offset();
@@ -114,7 +114,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
       case RdbWalker::Record::kKey: {
         storage::Result<std::string> payload =
             TakePayload(walker, input, file, visitor.refuses_other_modules);
-        if (!payload) return tl::unexpected(payload.error());
+        if (!payload) return std::unexpected(payload.error());
         if (payload->empty()) break;
         ++summary.keys;
         if (!visitor.key) break;
@@ -123,7 +123,7 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
       }
     }
   }
-  return tl::unexpected(status.error());
+  return std::unexpected(status.error());
 }
 
 RdbVisitor RestoreInto(Batcher& batcher, server::LibraryCodes& libraries, Report& report) {
@@ -133,7 +133,7 @@ RdbVisitor RestoreInto(Batcher& batcher, server::LibraryCodes& libraries, Report
     return storage::Status();
   };
   const auto add_key = [&](RdbKey& key) -> storage::Status {
-    if (report.stopped()) return tl::unexpected(storage::Error{storage::Code::kIo, "stopped"});
+    if (report.stopped()) return std::unexpected(storage::Error{storage::Code::kIo, "stopped"});
     Command command = Restore({key.database, key.name}, std::move(key.payload), key.expire_at_ms);
     command.words.insert(command.words.end(), key.usage.begin(), key.usage.end());
     command.offset = static_cast<int64_t>(key.offset);

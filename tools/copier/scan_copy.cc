@@ -96,12 +96,12 @@ Result<Source::Masters> ScanCopy::FindNodes() {
 
 Status ScanCopy::Connect() {
   const Result<Source::Masters> masters = FindNodes();
-  if (!masters) return tl::unexpected(masters.error());
+  if (!masters) return std::unexpected(masters.error());
   masters_ = *masters;
   const std::vector<Info> targets = keyspace_.AskMasters();
   for (const auto& [address, slots] : masters_) {
     const Result<Info> info = source_.AskInfo(address, "server");
-    if (!info) return tl::unexpected(info.error());
+    if (!info) return std::unexpected(info.error());
     const auto is_same = [&](const Info& other) {
       return Field(other, "run_id") == Field(*info, "run_id");
     };

@@ -31,8 +31,8 @@ ScratchFile::~ScratchFile() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-tl::unexpected<storage::Error> ScratchFile::Refuse(int error) const {
-  return tl::unexpected(
+std::unexpected<storage::Error> ScratchFile::Refuse(int error) const {
+  return std::unexpected(
       storage::Error{storage::Code::kIo, "cannot write to " + folder_ + ": " +
                                              std::strerror(descriptor_ < 0 ? open_error_ : error) +
                                              ". Set TMPDIR to a larger disk"});
@@ -91,7 +91,7 @@ storage::Result<std::string> Spool::Read(size_t size_max) {
   std::string bytes(std::min(size_max, segments_.front().size() - read_at_), '\0');
   const storage::Result<size_t> size =
       segments_.front().ReadAt(read_at_, bytes.data(), bytes.size());
-  if (!size) return tl::unexpected(size.error());
+  if (!size) return std::unexpected(size.error());
   read_at_ += *size;
   return bytes;
 }
@@ -131,7 +131,7 @@ storage::Status ScratchTable::Rebuild() {
   const size_t count = std::bit_ceil(std::max<size_t>(2 * live, 4096));
   auto file = std::make_unique<ScratchFile>();
   const storage::Result<void*> memory = file->Map(count * sizeof(Bucket));
-  if (!memory) return tl::unexpected(memory.error());
+  if (!memory) return std::unexpected(memory.error());
   for (const Bucket& bucket : std::exchange(buckets_, {static_cast<Bucket*>(*memory), count})) {
     if (!bucket.row.empty()) Find(bucket) = bucket;
   }

@@ -31,7 +31,7 @@ class ScratchFile final : public storage::File {
   storage::Result<uint64_t> Size() const override { return size_; }
 
  private:
-  tl::unexpected<storage::Error> Refuse(int error) const;
+  std::unexpected<storage::Error> Refuse(int error) const;
 
   std::string folder_;
   int descriptor_ = -1;

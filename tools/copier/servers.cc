@@ -79,7 +79,7 @@ void AddUnknown(std::vector<Address>& known, const std::vector<Address>& more) {
 
 Result<Info> AskInfo(Connection& connection, const std::string& section) {
   const Result<Reply> reply = connection.Call({"INFO", section});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   return client::ParseInfo(reply->text);
 }
 
@@ -90,7 +90,7 @@ std::string AskSetting(Connection& connection, const std::string& name) {
 
 Result<Layout> AskLayout(Connection& connection) {
   const Result<Reply> reply = connection.Call({"CLUSTER", "SLOTS"});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   Layout layout;
   for (const Reply& range : reply->elements) {
     const int64_t first = range.At(0).integer;

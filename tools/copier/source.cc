@@ -47,7 +47,7 @@ Position PositionIn(const Info& info) {
 Result<Source> Source::Open(const client::Url& url) {
   Source source(url);
   const Result<Info> info = source.AskInfo(url.address, "default");
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   source.is_loomcache_ = info->contains("loomcache_version");
   source.has_tags_ = source.is_loomcache_;
   source.is_one_redis_ = source.is_loomcache_ && AskSetting(source.connections_.at(url.address),
@@ -66,7 +66,7 @@ Result<Source> Source::Open(const client::Url& url) {
 Result<Connection*> Source::Connect(const Address& address, int64_t timeout_ms) {
   if (!connections_.contains(address)) {
     Result<Connection> opened = Connection::Open(url_, address);
-    if (!opened) return tl::unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     connections_.emplace(address, std::move(*opened));
   }
   Connection& connection = connections_.at(address);
@@ -77,7 +77,7 @@ Result<Connection*> Source::Connect(const Address& address, int64_t timeout_ms) 
 Result<std::vector<Reply>> Source::Pipeline(const Address& address, std::span<const Words> commands,
                                             int64_t timeout_ms) {
   const Result<Connection*> connection = Connect(address, timeout_ms);
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   Result<std::vector<Reply>> replies = (*connection)->Pipeline(commands);
   if (!replies) connections_.erase(address);
   return replies;
@@ -85,14 +85,14 @@ Result<std::vector<Reply>> Source::Pipeline(const Address& address, std::span<co
 
 Result<Reply> Source::Call(const Address& address, const Words& words) {
   Result<std::vector<Reply>> replies = Pipeline(address, {&words, 1}, kAskSourceMs);
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   if (replies->front().is_error()) return Fail(Code::kRefused, replies->front().text);
   return std::move(replies->front());
 }
 
 Result<Info> Source::AskInfo(const Address& address, const std::string& section) {
   const Result<Reply> reply = Call(address, {"INFO", section});
-  if (!reply) return tl::unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   return client::ParseInfo(reply->text);
 }
 
@@ -121,12 +121,12 @@ Result<Source::Masters> Source::FindMasters() {
     AddUnknown(known_, {url_.address});
     return layout->masters;
   }
-  return tl::unexpected(first_error.value());
+  return std::unexpected(first_error.value());
 }
 
 Result<Layout> Source::AskCluster(const Address& address) {
   const Result<Reply> state = Call(address, {"CLUSTER", "INFO"});
-  if (!state) return tl::unexpected(state.error());
+  if (!state) return std::unexpected(state.error());
   Result<Layout> layout = AskLayout(connections_.at(address));
   if (!layout) {
     connections_.erase(address);
@@ -144,7 +144,7 @@ Result<Layout> Source::AskCluster(const Address& address) {
 // Accepts another server than the last master only if it continues that master's history.
 Result<Layout> Source::AskSingle(const Address& address) {
   const Result<Info> info = AskInfo(address, "replication");
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   std::vector<Address> related = RelatedServers(*info);
   if (!IsMaster(*info)) {
     AddUnknown(known_, related);
@@ -164,15 +164,15 @@ Result<Position> Source::AskPosition(const Address& master, const SlotSet& slots
   if (is_cluster_ && is_loomcache_) {
     // A node stands in for slots without a leader, but its stream lacks their keys.
     const Result<Reply> state = Call(master, {"CLUSTER", "INFO"});
-    if (!state) return tl::unexpected(state.error());
+    if (!state) return std::unexpected(state.error());
     if (NumberField(client::ParseInfo(state->text), "cluster_slots_ok") != discovery::kSlots)
       return Fail(Code::kRefused, "CLUSTERDOWN some slots of the old cluster have no leader");
   }
   if (is_cluster_) {
     const Result<Reply> nodes = Call(master, {"CLUSTER", "NODES"});
-    if (!nodes) return tl::unexpected(nodes.error());
+    if (!nodes) return std::unexpected(nodes.error());
     const Result<SlotSet> own = OwnSlots(nodes->text);
-    if (!own) return tl::unexpected(own.error());
+    if (!own) return std::unexpected(own.error());
     if (*own != slots)
       return Fail(Code::kRefused,
                   "TRYAGAIN the nodes of the old cluster disagree about their slots");
@@ -180,7 +180,7 @@ Result<Position> Source::AskPosition(const Address& master, const SlotSet& slots
   if (is_one_redis_) {
     // Only the first partition has its leader on the master. Partitions may split during the copy.
     const Result<Info> transactions = AskInfo(master, "transactions");
-    if (!transactions) return tl::unexpected(transactions.error());
+    if (!transactions) return std::unexpected(transactions.error());
     if (transactions->contains("transactions_enabled")) {
       return Fail(Code::kInvalid,
                   "the old server shows several partitions as one Redis: restart its nodes with "
@@ -188,7 +188,7 @@ Result<Position> Source::AskPosition(const Address& master, const SlotSet& slots
     }
   }
   const Result<Info> info = AskInfo(master, "replication");
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   return PositionIn(*info);
 }
 
@@ -196,15 +196,15 @@ Status Source::WaitForTransactions(const Address& master, int64_t end_ms) {
   constexpr int kPollMs = 10;
   // A new leader has rebuilt its locks when it answers.
   if (const Result<Reply> size = Call(master, {"DBSIZE"}); !size)
-    return tl::unexpected(size.error());
+    return std::unexpected(size.error());
   for (int64_t began_ms = SteadyMs(), now_ms = began_ms; now_ms < end_ms; now_ms = SteadyMs()) {
     const Result<Info> info = AskInfo(master, "transactions");
-    if (!info) return tl::unexpected(info.error());
+    if (!info) return std::unexpected(info.error());
     if (NumberField(*info, "transactions_prepared") == 0 ||
         NumberField(*info, "transactions_oldest_lock_ms") + 1 < now_ms - began_ms) {
       // Locks end before their entry commits. This waits for the commit.
       const Result<Reply> size = Call(master, {"DBSIZE"});
-      return size ? Status() : tl::unexpected(size.error());
+      return size ? Status() : std::unexpected(size.error());
     }
     SleepMs(kPollMs);
   }
@@ -248,7 +248,7 @@ Result<std::vector<Reply>> Source::AskEach(const Address& master, std::span<cons
 
 Result<std::vector<int64_t>> Source::AskSizes(const Address& master, std::span<const Key> keys) {
   const Result<std::vector<Reply>> answers = AskEach(master, keys, {Words{"memory", "usage"}});
-  if (!answers) return tl::unexpected(answers.error());
+  if (!answers) return std::unexpected(answers.error());
   std::vector<int64_t> sizes;
   for (size_t at = 0; at < keys.size(); ++at) sizes.push_back((*answers)[at + 1].integer);
   return sizes;
@@ -257,7 +257,7 @@ Result<std::vector<int64_t>> Source::AskSizes(const Address& master, std::span<c
 Result<std::vector<std::span<const Key>>> Source::Portions(const Address& master,
                                                            std::span<const Key> keys) {
   const Result<std::vector<int64_t>> sizes = AskSizes(master, keys);
-  if (!sizes) return tl::unexpected(sizes.error());
+  if (!sizes) return std::unexpected(sizes.error());
   std::vector<std::span<const Key>> portions;
   for (size_t first = 0, end = 0; first < keys.size(); first = end) {
     for (size_t total = 0; end < keys.size() && total <= kBatchBytes; ++end)
@@ -272,13 +272,13 @@ Result<Values> Source::ReadValues(const Address& master, std::span<const Key> ke
   // for their commit. So its positions are asked outside the pipeline.
   const auto ask_outside = [&] { return is_loomcache_ ? AskInfo(master, "replication") : Info(); };
   const Result<Info> earlier = ask_outside();
-  if (!earlier) return tl::unexpected(earlier.error());
+  if (!earlier) return std::unexpected(earlier.error());
   std::vector<Words> questions = {Words{"dump"}, Words{has_pexpiretime_ ? "pexpiretime" : "pttl"}};
   if (has_tags_) questions.push_back({"cache.tags"});
   Result<std::vector<Reply>> answers = AskEach(master, keys, questions);
-  if (!answers) return tl::unexpected(answers.error());
+  if (!answers) return std::unexpected(answers.error());
   const Result<Info> later = ask_outside();
-  if (!later) return tl::unexpected(later.error());
+  if (!later) return std::unexpected(later.error());
   Values values{
       .before = PositionIn(is_loomcache_ ? *earlier : client::ParseInfo(answers->front().text)),
       .after = PositionIn(is_loomcache_ ? *later : client::ParseInfo(answers->back().text))};

@@ -64,7 +64,7 @@ class PieceSender {
     const KeyCommand command{restore_.database,
                              OnKey(restore_.keys[0], std::move(name), arguments).words};
     Result<std::vector<Reply>> replies = target_.Run({command});
-    if (!replies) return tl::unexpected(replies.error());
+    if (!replies) return std::unexpected(replies.error());
     return std::move(replies->front());
   }
 

@@ -29,9 +29,9 @@ Target::Target(const client::Url& url, const TargetOptions& options)
 
 Result<Target> Target::Open(const client::Url& url, const TargetOptions& options) {
   Result<Connection> connection = Connection::Open(url, kAskingTarget);
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   const Result<Info> info = AskInfo(*connection);
-  if (!info) return tl::unexpected(info.error());
+  if (!info) return std::unexpected(info.error());
   Target target(url, options);
   target.info_ = *info;
   target.clock_ahead_ms_ =
@@ -117,12 +117,12 @@ Result<std::vector<Reply>> Target::Broadcast(const Words& words, int database) {
   std::map<TargetNode*, Reply> latest;
   const Status status = OnAllMasters([&](TargetNode& node) -> Status {
     Result<Reply> reply = node.Ask(database, words);
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     if (!is_cluster_) latest.clear();
     latest[&node] = std::move(*reply);
     return {};
   });
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   std::vector<Reply> replies;
   for (auto& [node, reply] : latest) {  // An earlier attempt may have asked a former master.
     if (!is_cluster_ || std::ranges::find(owners_, node) != owners_.end())
@@ -133,7 +133,7 @@ Result<std::vector<Reply>> Target::Broadcast(const Words& words, int database) {
 
 Result<bool> Target::HoldsKeys() {
   const Result<std::vector<Reply>> replies = Broadcast({"INFO", "keyspace"});
-  if (!replies) return tl::unexpected(replies.error());
+  if (!replies) return std::unexpected(replies.error());
   return std::ranges::any_of(
       *replies, [](const Reply& reply) { return reply.text.find("keys=") != std::string::npos; });
 }
@@ -155,7 +155,7 @@ Status Target::UseDatabase(int database) {
   const std::string number = std::to_string(database);
   if (const Result<std::vector<Reply>> replies = Broadcast({"SELECT", number}, database);
       !replies) {
-    if (replies.error().code != Code::kRefused) return tl::unexpected(replies.error());
+    if (replies.error().code != Code::kRefused) return std::unexpected(replies.error());
     return Fail(Code::kInvalid, options_.name + " has no database " + number + " (" +
                                     replies.error().what + "): raise its 'databases'");
   }
@@ -169,10 +169,10 @@ Result<Reply> Target::RunOnAny(const Words& words) {
   Result<Reply> reply;
   const Status status = Retry([&]() -> Status {
     reply = RunOnce(words);
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     return {};
   });
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return reply;
 }
 
@@ -205,7 +205,7 @@ Result<std::vector<Reply>> Target::RunRepeating(std::span<const Command> command
   for (const Command& command : commands) {
     Status used = UseDatabase(command.database);
     if (used && !command.keys.empty()) used = UseDatabase(command.keys.back().database);
-    if (!used) return tl::unexpected(used.error());
+    if (!used) return std::unexpected(used.error());
   }
   std::vector<Reply> replies(commands.size());
   std::vector<size_t> indexes(commands.size());
@@ -219,7 +219,7 @@ Result<std::vector<Reply>> Target::RunRepeating(std::span<const Command> command
     }
     return {};
   });
-  if (!status) return tl::unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   return replies;
 }
 
@@ -235,7 +235,7 @@ Status Target::Exchange(std::span<const Command> commands, const std::vector<siz
       if (Status sent = SendShares(commands, std::exchange(shares, {}), replies); !sent)
         return sent;
       Result<Reply> reply = RestoreInPieces(*this, command);
-      if (!reply) return tl::unexpected(reply.error());
+      if (!reply) return std::unexpected(reply.error());
       replies[index] = std::move(*reply);
     } else if (std::ranges::any_of(command.words, [&](const std::string& word) {
                  return word.size() > value_bytes_max_;
@@ -264,7 +264,7 @@ Status Target::SendShares(std::span<const Command> commands, const Shares& share
   }
   for (const auto& [node, indexes] : shares) {
     Result<std::vector<Reply>> received = node->Receive();
-    if (!received) return tl::unexpected(received.error());
+    if (!received) return std::unexpected(received.error());
     for (size_t at = 0; at < indexes.size(); ++at)
       replies[indexes[at]] = std::move((*received)[at]);
   }

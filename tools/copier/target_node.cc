@@ -11,10 +11,10 @@ Status TargetNode::Connect() {
   if (connection_) return {};
   Result<Connection> connection = Connection::Open(
       traits_.url, address_, {.timeout_ms = traits_.is_replaceable ? 30'000 : 120'000});
-  if (!connection) return tl::unexpected(connection.error());
+  if (!connection) return std::unexpected(connection.error());
   if (!traits_.run_id.empty()) {
     const Result<Info> info = AskInfo(*connection, "server");
-    if (!info) return tl::unexpected(info.error());
+    if (!info) return std::unexpected(info.error());
     if (Field(*info, "run_id") != traits_.run_id) {
       return Fail(Code::kInvalid,
                   traits_.name + " has restarted, and may have lost writes" + traits_.advice);
@@ -31,13 +31,13 @@ Status TargetNode::Connect() {
 // The unread commands of a lost connection must not run after newer ones.
 Status TargetNode::Fence(Connection& connection) {
   if (const Result<Reply> killed = kill_.empty() ? Reply() : connection.Call(kill_); !killed) {
-    if (IsTransient(killed.error())) return tl::unexpected(killed.error());
+    if (IsTransient(killed.error())) return std::unexpected(killed.error());
     return Fail(Code::kInvalid, "a connection to " + address_.ToString() +
                                     " was lost, and CLIENT KILL says " + killed.error().what +
                                     traits_.advice);
   }
   const Result<Reply> self = connection.Call({"CLIENT", "INFO"});
-  if (!self && IsTransient(self.error())) return tl::unexpected(self.error());
+  if (!self && IsTransient(self.error())) return std::unexpected(self.error());
   kill_.clear();
   if (self)
     kill_ = {"CLIENT", "KILL",
@@ -55,14 +55,14 @@ client::Error TargetNode::Lose(const client::Error& error) {
 }
 
 Result<Reply> TargetNode::Ask(int database, const Words& words) {
-  if (Status connected = Connect(); !connected) return tl::unexpected(connected.error());
+  if (Status connected = Connect(); !connected) return std::unexpected(connected.error());
   Result<Reply> reply =
       database == database_ ? Reply() : connection_->Call({"SELECT", std::to_string(database)});
   if (reply) {
     database_ = database;
     reply = connection_->Call(words);
   }
-  if (!reply && reply.error().code != Code::kRefused) return tl::unexpected(Lose(reply.error()));
+  if (!reply && reply.error().code != Code::kRefused) return std::unexpected(Lose(reply.error()));
   return reply;
 }
 
@@ -102,7 +102,7 @@ Result<std::vector<Reply>> TargetNode::Receive() {
     if (received) continue;
     const client::Error error =
         received.error().code == Code::kInvalid ? received.error() : Lose(received.error());
-    if (error.code == Code::kInvalid) return tl::unexpected(error);
+    if (error.code == Code::kInvalid) return std::unexpected(error);
     missing = error.what;
   }
   replies.resize(std::accumulate(awaited_.begin(), awaited_.end(), size_t{0}), ErrorReply(missing));
@@ -113,7 +113,7 @@ Status TargetNode::ReceiveGroup(size_t size, std::vector<Reply>& replies) {
   std::vector<Reply> read;
   while (read.size() < (size > 1 ? size + 2 : 1)) {
     Result<Reply> reply = connection_->Read();
-    if (!reply) return tl::unexpected(reply.error());
+    if (!reply) return std::unexpected(reply.error());
     read.push_back(std::move(*reply));
   }
   if (size == 0 && read[0].is_error()) {

@@ -172,7 +172,7 @@ void ReadCheckpoints(storage::Disk& disk, const Options& options, Inspection& ou
   auto rows = storage::CheckpointStore::OpenReadOnly(directory);
   const auto store = rows ? storage::TieredStore::Open(std::move(*rows), storage::SystemDisk(),
                                                        directory, /*may_write=*/false)
-                          : tl::unexpected(rows.error());
+                          : std::unexpected(rows.error());
   if (!store) {
     out.checkpoints_damage = store.error().what;
     return;

@@ -18,13 +18,13 @@ using storage::Error;
 using storage::Result;
 using storage::Status;
 
-tl::unexpected<Error> Refused(const std::string& path) {
-  return tl::unexpected(Error{Code::kInvalid, path + ": is only looked at"});
+std::unexpected<Error> Refused(const std::string& path) {
+  return std::unexpected(Error{Code::kInvalid, path + ": is only looked at"});
 }
 
-tl::unexpected<Error> Failed(const std::string& path, int error) {
+std::unexpected<Error> Failed(const std::string& path, int error) {
   const Code code = error == ENOENT ? Code::kNotFound : Code::kIo;
-  return tl::unexpected(Error{code, path + ": " + std::strerror(error), error});
+  return std::unexpected(Error{code, path + ": " + std::strerror(error), error});
 }
 
 class ReadOnlyFile : public storage::File {

@@ -3,6 +3,14 @@
 set(tools ${PROJECT_SOURCE_DIR}/tools)
 install(TARGETS loomcache DESTINATION bin)
 install(TARGETS loomcache_inspect DESTINATION bin)
+# The distribution's libstdc++ is older than the compiler, so the programs bring their own.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE runtime
+                OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(stripped ${CMAKE_CURRENT_BINARY_DIR}/libstdc++.so.6)
+install(CODE "execute_process(COMMAND ${CMAKE_STRIP} -o [[${stripped}]] [[${runtime}]] COMMAND_ERROR_IS_FATAL ANY)")
+install(FILES ${stripped} DESTINATION lib/loomcache)
+set_target_properties(loomcache loomcache_admin loomcache_copy loomcache_inspect
+                      PROPERTIES INSTALL_RPATH $ORIGIN/../lib/loomcache)
 install(PROGRAMS ${tools}/cluster DESTINATION bin RENAME loomcache-cluster)
 install(FILES ${tools}/helpers/loomcache.py ${tools}/helpers/loomcache.mjs DESTINATION share/loomcache/helpers)
 install(FILES ${tools}/haproxy.cfg DESTINATION share/loomcache)

@@ -1,6 +1,6 @@
 # Installs the files whose contents or paths depend on the prefix. This runs at install time, since
 # `cmake --install --prefix` may name another one than the build knew.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}" ABSOLUTE)
 if(prefix STREQUAL /usr)

@@ -116,7 +116,7 @@ void DigestKeys(Call& call) {
       MixIn(digest, item.key());
       const auto read = call.keyspace().tier().Read(item, {call.memory(), base::MemoryUse::kWork});
       if (read) AddValue(digest, *read->item);
-      if (!read) status = tl::unexpected(read.error());
+      if (!read) status = std::unexpected(read.error());
       Xor(sum, Sha1(BytesOf(digest)));
     });
     base::PutInteger(static_cast<uint16_t>(index), all);

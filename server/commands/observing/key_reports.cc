@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <cmath>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -142,10 +142,10 @@ class TrackingParser {
   explicit TrackingParser(const SessionCall& call)
       : rest_(call.args.subspan(2)), has_slots_(call.sees_cluster()) {}
 
-  tl::expected<TrackingOptions, std::string_view> Parse() {
+  std::expected<TrackingOptions, std::string_view> Parse() {
     std::string_view error = TakeMetrics();
     while (error.empty() && !rest_.empty()) error = TakeOption();
-    if (!error.empty()) return tl::unexpected(error);
+    if (!error.empty()) return std::unexpected(error);
     return options_;
   }
 

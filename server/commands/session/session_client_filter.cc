@@ -1,10 +1,10 @@
 #include "server/commands/session/session_client_filter.h"
 
 #include <algorithm>
+#include <expected>
 #include <set>
 #include <span>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "base/ascii.h"
@@ -18,10 +18,10 @@ namespace server::commands {
 namespace {
 
 using Condition = ClientFilter::Condition;
-using ParsedCondition = tl::expected<Condition, std::string>;
+using ParsedCondition = std::expected<Condition, std::string>;
 
-tl::unexpected<std::string> BadFilter(std::string_view error) {
-  return tl::unexpected(std::string(error));
+std::unexpected<std::string> BadFilter(std::string_view error) {
+  return std::unexpected(std::string(error));
 }
 
 template <auto kField>

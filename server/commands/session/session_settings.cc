@@ -70,7 +70,7 @@ void ConfigUnset(SessionCall& call) {
           if (present.Find(definition) != nullptr) {
             changes.push_back({std::move(definition), std::nullopt});
           } else if (!IsSharedSetting(name)) {
-            return tl::unexpected("ERR '" + name.substr(0, 128) + "' is not a shared setting");
+            return std::unexpected("ERR '" + name.substr(0, 128) + "' is not a shared setting");
           }
         }
         *dropped = changes.size();

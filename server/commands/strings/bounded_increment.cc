@@ -1,10 +1,10 @@
 // INCREX: an increment with bounds and an expiry, as rate limiters need it.
 #include <algorithm>
 #include <cmath>
+#include <expected>
 #include <limits>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "server/call/call.h"
 #include "server/call/errors.h"
@@ -26,9 +26,9 @@ struct IncrementOptions {
   ExpireOption expire;
 };
 
-tl::expected<IncrementOptions, std::string_view> ParseIncrementOptions(
+std::expected<IncrementOptions, std::string_view> ParseIncrementOptions(
     std::span<const std::string_view> words) {
-  const auto fail = [](std::string_view error) { return tl::unexpected(error); };
+  const auto fail = [](std::string_view error) { return std::unexpected(error); };
   IncrementOptions options;
   for (size_t i = 0; i < words.size(); ++i) {
     const auto is = [&](std::string_view name) { return EqualsIgnoreCase(words[i], name); };

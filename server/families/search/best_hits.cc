@@ -27,7 +27,7 @@ queries::Result<void> BestHits::Take(StepReply& reply, StepRequest& request) {
     request.bound = {hits_.back()};
     request.bound[0].values.clear();
   }
-  if (bytes_ > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
+  if (bytes_ > queries::kHitsBytesMax) return std::unexpected(std::string(queries::kHitsTooLarge));
   return {};
 }
 

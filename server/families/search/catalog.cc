@@ -44,12 +44,12 @@ std::string NoSuchIndex(std::string_view name) {
 
 queries::Result<SchemaPtr> SchemaOf(std::string_view bytes) {
   const auto words = base::DecodeFields<std::vector<std::string>>(bytes);
-  if (!words) return tl::unexpected<std::string>("ERR The definition of the index is malformed");
+  if (!words) return std::unexpected<std::string>("ERR The definition of the index is malformed");
   queries::Result<queries::Schema> schema =
       queries::ParseSchema(std::vector<std::string_view>(words->begin(), words->end()));
-  if (!schema) return tl::unexpected(schema.error());
+  if (!schema) return std::unexpected(schema.error());
   if (const auto filter = indexes::KeyFilter::Compile(*schema); !filter)
-    return tl::unexpected(filter.error());
+    return std::unexpected(filter.error());
   return std::make_shared<const queries::Schema>(std::move(*schema));
 }
 

@@ -162,7 +162,7 @@ class Rounds final : public Scatter<StepReply, StepCursor> {
   }
 
   Outcome Timeout() const override {
-    if (lacks_memory()) return Outcome::Refused(queries::NoMemory().value());
+    if (lacks_memory()) return Outcome::Refused(queries::NoMemory().error());
     return is_building_ ? Outcome::Refused("TRYAGAIN The index is still being built")
                         : Scatter::Timeout();
   }

@@ -177,7 +177,7 @@ void Hybrid(SessionCall& call) {
   queries::Result<base::Reservation> for_text = ReserveToParse(budget, args.subspan(1), *index);
   queries::Result<base::Reservation> for_vector =
       ReserveToParse(budget, {query, args.end()}, *index);
-  if (!for_text || !for_vector) return call.reply.Error(queries::NoMemory().value());
+  if (!for_text || !for_vector) return call.reply.Error(queries::NoMemory().error());
   const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
   if (!schema) return call.reply.Error(schema.error());
   aggregation::Pipeline pipeline(**schema);

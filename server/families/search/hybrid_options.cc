@@ -28,7 +28,7 @@ class HybridReader {
     if (in_.Take("combine")) ReadCombination();
     while (in_.has_more()) ReadClause();
     if (error_.empty()) Plan();
-    if (!error_.empty()) return tl::unexpected(error_);
+    if (!error_.empty()) return std::unexpected(error_);
     return std::move(options_);
   }
 
@@ -40,7 +40,7 @@ class HybridReader {
   template <typename T>
   T Checked(queries::Result<T> result) {
     if (result) return std::move(*result);
-    in_.Fail(tl::unexpected(result.error()));
+    in_.Fail(std::unexpected(result.error()));
     return {};
   }
 

@@ -66,15 +66,15 @@ DefinitionChanges Put(std::string entry, std::string bytes) {
 
 DefinitionChanges PutNew(const DefinitionSet& present, std::string entry, std::string bytes) {
   if (present.NamesWith(kFamily.definitions).size() >= kNamesMax)
-    return tl::unexpected<std::string>("ERR There are 1000 indexes and aliases already");
+    return std::unexpected<std::string>("ERR There are 1000 indexes and aliases already");
   return Put(std::move(entry), std::move(bytes));
 }
 
 queries::Result<std::string> EncodeSchema(const std::vector<std::string>& words) {
   std::string bytes = base::EncodeFields(words);
-  if (bytes.size() > kDefinitionBytesMax) return tl::unexpected(std::string(kDefinitionTooLong));
+  if (bytes.size() > kDefinitionBytesMax) return std::unexpected(std::string(kDefinitionTooLong));
   const queries::Result<SchemaPtr> schema = SchemaOf(bytes);
-  if (!schema) return tl::unexpected(schema.error());
+  if (!schema) return std::unexpected(schema.error());
   return bytes;
 }
 
@@ -114,12 +114,12 @@ std::string_view RefusalOfTemporary(const SessionCall& call) {
 DefinitionChanges PutAlias(const DefinitionSet& present, const std::string& alias,
                            const std::string& name, bool replaces) {
   if (present.Find(IndexEntry(name)) == nullptr)
-    return tl::unexpected<std::string>("Unknown index name (or name is an alias itself)");
+    return std::unexpected<std::string>("Unknown index name (or name is an alias itself)");
   if (present.Find(IndexEntry(alias)) != nullptr)
-    return tl::unexpected<std::string>("Alias conflicts with an existing index name");
+    return std::unexpected<std::string>("Alias conflicts with an existing index name");
   if (present.Find(AliasEntry(alias)) == nullptr) return PutNew(present, AliasEntry(alias), name);
   return replaces ? Put(AliasEntry(alias), name)
-                  : tl::unexpected<std::string>("Alias already exists");
+                  : std::unexpected<std::string>("Alias already exists");
 }
 
 void SetAlias(SessionCall& call, bool replaces) {
@@ -130,7 +130,7 @@ void SetAlias(SessionCall& call, bool replaces) {
                      replaces](const DefinitionSet& present) -> DefinitionChanges {
     if (!rights.Allow(present, name, acl::kReads) ||
         (replaces && !rights.Allow(present, alias, acl::kWrites)))
-      return tl::unexpected(std::string(kForeignIndex));
+      return std::unexpected(std::string(kForeignIndex));
     return PutAlias(present, alias, name, replaces);
   };
   ChangeCatalog(call.node, edit, DeferBroadcast(call));
@@ -155,16 +155,16 @@ void DropNamed(SessionCall& call, bool with_keys) {
 // Takes the words of FT.SYNUPDATE.
 DefinitionChanges AddSynonyms(const DefinitionSet& present, std::span<const std::string> command) {
   const std::optional<IndexDefinition> index = FindIndex(present, command[1]);
-  if (!index) return tl::unexpected(std::string(kUnknownIndex));
+  if (!index) return std::unexpected(std::string(kUnknownIndex));
   // An export sorts the words, so any of them can become the first, where it would be the option.
   const auto is_option = [](const std::string& word) {
     return base::EqualsIgnoreCase(word, "skipinitialscan");
   };
   if (std::ranges::any_of(command.subspan(3), is_option))
-    return tl::unexpected<std::string>("ERR SKIPINITIALSCAN is not supported");
+    return std::unexpected<std::string>("ERR SKIPINITIALSCAN is not supported");
   queries::Result<std::string> bytes = WithSynonyms(index->bytes, command[2], command.subspan(3));
-  if (!bytes) return tl::unexpected(bytes.error());
-  if (bytes->size() > kDefinitionBytesMax) return tl::unexpected(std::string(kDefinitionTooLong));
+  if (!bytes) return std::unexpected(bytes.error());
+  if (bytes->size() > kDefinitionBytesMax) return std::unexpected(std::string(kDefinitionTooLong));
   return *bytes == index->bytes ? DefinitionChanges()
                                 : Put(IndexEntry(index->name), std::move(*bytes));
 }
@@ -202,15 +202,15 @@ DefinitionChanges Replace(std::span<const std::string> command, DefinitionSet& a
   const bool is_index = command.size() >= 3 && command[0] == "FT.CREATE";
   const bool is_alias = command.size() == 3 && command[0] == "FT.ALIASADD";
   if (!is_index && !is_alias)
-    return tl::unexpected<std::string>("ERR It defines no index or alias");
+    return std::unexpected<std::string>("ERR It defines no index or alias");
   const std::string& name = command[1];
-  if (name.size() > kNameBytesMax) return tl::unexpected(std::string(kNameTooLong));
+  if (name.size() > kNameBytesMax) return std::unexpected(std::string(kNameTooLong));
   if (is_alias) {
     for (const std::string& entry : EntriesOf(all, name)) all.all.erase(entry);
     return PutAlias(all, name, command[2], /*replaces=*/true);
   }
   queries::Result<std::string> bytes = EncodeSchema({command.begin() + 2, command.end()});
-  if (!bytes) return tl::unexpected(bytes.error());
+  if (!bytes) return std::unexpected(bytes.error());
   all.all.erase(AliasEntry(name));
   all.all.erase(IndexEntry(name));
   return PutNew(all, IndexEntry(name), std::move(*bytes));
@@ -260,7 +260,7 @@ void Create(SessionCall& call) {
   if (!IndexRights(call).Allow(*bytes, acl::kReads)) return call.reply.Error(kForeignIndex);
   const auto edit = [name = std::string(call.args[1]),
                      bytes = std::move(*bytes)](const DefinitionSet& present) -> DefinitionChanges {
-    if (FindIndex(present, name)) return tl::unexpected(std::string(kIndexExists));
+    if (FindIndex(present, name)) return std::unexpected(std::string(kIndexExists));
     return PutNew(present, IndexEntry(name), bytes);
   };
   ChangeCatalog(call.node, edit, DeferBroadcast(call));
@@ -277,17 +277,17 @@ void Alter(SessionCall& call) {
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::optional<IndexDefinition> index = FindIndex(present, name);
     auto words = base::DecodeFields<std::vector<std::string>>(index ? index->bytes : "");
-    if (!index || !words) return tl::unexpected(std::string(kUnknownIndex));
+    if (!index || !words) return std::unexpected(std::string(kUnknownIndex));
     if (!rights.Allow(index->bytes, acl::kWrites))
-      return tl::unexpected(std::string(kForeignIndex));
+      return std::unexpected(std::string(kForeignIndex));
     // The new words must be fields by themselves, or they would be options of the last old field.
     const queries::Result<SchemaPtr> old = SchemaOf(index->bytes);
     std::vector<std::string> alone = {"ON", old && (*old)->on_json ? "JSON" : "HASH", "SCHEMA"};
     alone.insert(alone.end(), added.begin(), added.end());
-    if (const auto valid = EncodeSchema(alone); !valid) return tl::unexpected(valid.error());
+    if (const auto valid = EncodeSchema(alone); !valid) return std::unexpected(valid.error());
     words->insert(words->end(), added.begin(), added.end());
     queries::Result<std::string> bytes = EncodeSchema(*words);
-    if (!bytes) return tl::unexpected(bytes.error());
+    if (!bytes) return std::unexpected(bytes.error());
     return Put(IndexEntry(index->name), std::move(*bytes));
   };
   ChangeCatalog(call.node, edit, DeferBroadcast(call));
@@ -317,7 +317,7 @@ void UpdateSynonyms(SessionCall& call) {
                      rights =
                          IndexRights(call)](const DefinitionSet& present) -> DefinitionChanges {
     if (!rights.Allow(present, command[1], acl::kWrites))
-      return tl::unexpected(std::string(kForeignIndex));
+      return std::unexpected(std::string(kForeignIndex));
     return AddSynonyms(present, command);
   };
   ChangeCatalog(call.node, edit, call.session.Defer());
@@ -386,9 +386,9 @@ void AliasDel(SessionCall& call) {
   const auto edit = [alias = std::string(call.args[1]), rights = IndexRights(call)](
                         const DefinitionSet& present) -> DefinitionChanges {
     const std::string entry = AliasEntry(alias);
-    if (present.Find(entry) == nullptr) return tl::unexpected<std::string>("Alias does not exist");
+    if (present.Find(entry) == nullptr) return std::unexpected<std::string>("Alias does not exist");
     if (!rights.Allow(present, alias, acl::kWrites))
-      return tl::unexpected(std::string(kForeignIndex));
+      return std::unexpected(std::string(kForeignIndex));
     return std::vector<DefinitionChange>{{entry, std::nullopt}};
   };
   ChangeCatalog(call.node, edit, DeferBroadcast(call));

@@ -44,7 +44,7 @@ CursorReply OpenCursor::Serve(const CursorRequest& request) {
   size_t reply_bytes = bytes() - entries.bytes();
   for (const std::string_view entry : peeked) reply_bytes += entry.size();
   if (!base::MayAllocate(budget, base::MemoryUse::kWork, kCopies * reply_bytes))
-    return {.error = queries::NoMemory().value()};
+    return {.error = queries::NoMemory().error()};
   return {{}, total, begin, entries.end(), page_rows, args, {peeked.begin(), peeked.end()}};
 }
 

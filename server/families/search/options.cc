@@ -317,7 +317,7 @@ queries::Result<QueryOptions> OptionReader::Finish() {
   ChooseScorer();
   options_.query.extras = extras_;
   CheckPaths();
-  if (!error_.empty()) return tl::unexpected(error_);
+  if (!error_.empty()) return std::unexpected(error_);
   return std::move(options_);
 }
 
@@ -344,7 +344,7 @@ queries::Result<QueryOptions> OptionReader::ReadSearch() {
 queries::Result<QueryOptions> OptionReader::ReadAggregate(aggregation::Pipeline& pipeline) {
   while (!rest_.empty()) {
     const queries::Result<size_t> words = pipeline.TakeClause(rest_);
-    if (!words) return tl::unexpected(words.error());
+    if (!words) return std::unexpected(words.error());
     if (*words != 0) {
       rest_ = rest_.subspan(*words);
     } else if (Take("WITHCURSOR")) {
@@ -358,7 +358,7 @@ queries::Result<QueryOptions> OptionReader::ReadAggregate(aggregation::Pipeline&
     }
   }
   ParseQueryText();
-  if (!error_.empty()) return tl::unexpected(error_);
+  if (!error_.empty()) return std::unexpected(error_);
   const queries::Result<void> planned = pipeline.Plan(options_.query, options_.selection);
   if (!planned) Fail(planned.error());
   return Finish();

@@ -38,7 +38,7 @@ class RowReceiver final : public Receiver {
     for (queries::Hit& hit : reply.hits) {
       std::string key = hit.key;
       queries::Result<std::optional<aggregation::Row>> row = pipeline_.RowOf(std::move(hit));
-      if (!row) return tl::unexpected(row.error());
+      if (!row) return std::unexpected(row.error());
       if (*row) rows_[std::move(key)] = std::move(**row);
     }
     return {};
@@ -99,7 +99,7 @@ void PageReader::OnEntries(std::optional<CursorReply> reply) {
   for (const std::string& entry : reply->entries) {
     if (!base::MayAllocate(node_.state.memory, base::MemoryUse::kWork,
                            kDecodedGrowth * entry.size()))
-      return Refuse(queries::NoMemory().value());
+      return Refuse(queries::NoMemory().error());
     std::optional<aggregation::Row> row = base::DecodeFields<aggregation::Row>(entry);
     if (!row) return Refuse(commands::kNotUpgradedError);
     rows.push_back(std::move(*row));
@@ -135,7 +135,7 @@ void PageReader::Append(const std::vector<aggregation::Row>& rows) {
     return Refuse("ERR The request was cancelled");
   size_t bytes_max = 0;
   for (const aggregation::Row& row : rows) bytes_max += ReplyBytesOf(row);
-  if (!memory_.Cover(bytes_ + 2 * bytes_max)) return Refuse(queries::NoMemory().value());
+  if (!memory_.Cover(bytes_ + 2 * bytes_max)) return Refuse(queries::NoMemory().error());
   std::string& piece = pieces_.emplace_back();
   piece.reserve(bytes_max);
   resp::Writer writer(piece, resp_version_);
@@ -149,7 +149,7 @@ void PageReader::Append(const std::vector<aggregation::Row>& rows) {
 }
 
 void PageReader::Finish() {
-  if (!memory_.Cover(2 * bytes_)) return Refuse(queries::NoMemory().value());
+  if (!memory_.Cover(2 * bytes_)) return Refuse(queries::NoMemory().error());
   page_.reserve(kFrameBytes + bytes_);
   resp::Writer writer(page_, resp_version_);
   writer.Array(2);

@@ -14,14 +14,14 @@ namespace {
 
 queries::Result<std::vector<std::string>> ExplanationOf(const SessionCall& call) {
   const std::optional<IndexDefinition> index = FindIndex(call, call.args[1]);
-  if (!index) return tl::unexpected(NoSuchIndex(call.args[1]));
+  if (!index) return std::unexpected(NoSuchIndex(call.args[1]));
   const queries::Words args = call.args.subspan(2);
   const auto parsed = ReserveToParse(call.node.state.memory, args, *index);
-  if (!parsed) return tl::unexpected(parsed.error());
+  if (!parsed) return std::unexpected(parsed.error());
   const queries::Result<SchemaPtr> schema = SchemaOf(index->bytes);
-  if (!schema) return tl::unexpected(schema.error());
+  if (!schema) return std::unexpected(schema.error());
   const auto options = ParseSearch(**schema, args, {.dialect = DefaultDialect(call)});
-  if (!options) return tl::unexpected(options.error());
+  if (!options) return std::unexpected(options.error());
   return queries::Explain(**schema, options->query);
 }
 

@@ -125,7 +125,7 @@ class SearchReceiver final : public Receiver {
       known.values = std::move(hit.values);
     }
     if (page_bytes_ > queries::kHitsBytesMax)
-      return tl::unexpected(std::string(queries::kHitsTooLarge));
+      return std::unexpected(std::string(queries::kHitsTooLarge));
     return memory.Hold(queries::QueryMemory::kPage, page_bytes_);
   }
 

@@ -74,9 +74,9 @@ queries::Result<LiveIndex*> ReplicaIndexes::Open(const IndexDefinition& definiti
   if (const std::optional<size_t> position = PositionOf(definition))
     return all_[*position].index.get();
   const queries::Result<SchemaPtr> schema = SchemaOf(definition.bytes);
-  if (!schema) return tl::unexpected(schema.error());
+  if (!schema) return std::unexpected(schema.error());
   if (catalog_ && catalog_->definitions()->revision >= definition.revision)
-    return tl::unexpected<std::string>(
+    return std::unexpected<std::string>(
         "TRYAGAIN The index was dropped or altered during the query");
   auto parsed = std::make_shared<ParsedIndex>(ParsedIndex{definition, *schema});
   all_.push_back({std::make_unique<LiveIndex>(std::move(parsed), keyspace_, memory, now_ms)});

@@ -148,7 +148,7 @@ queries::Result<void> StepRun::Find(const queries::Query& query, int64_t work) {
                            .find = find,
                            .admits = restricts ? &admits : nullptr,
                            .memory = BudgetOfQueries(call_)});
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   reply_.total = found->total;
   reply_.hits = std::move(found->hits);
   reply_.next.position = found->next;
@@ -165,16 +165,16 @@ queries::Result<bool> StepRun::IsDocument(const storage::Item& item,
   const indexes::Source source(item, call_.now_ms, may_read);
   uint64_t work = 0;
   const queries::Result<bool> is_accepted = filter.Accepts(item.key(), source, work);
-  if (!is_accepted && is_accepted.error() == queries::NoMemory().value())
-    return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+  if (!is_accepted && is_accepted.error() == queries::NoMemory().error())
+    return std::unexpected<std::string>(queries::kNoMemoryForStep);
   if (!is_accepted.value_or(false)) return false;
   for (const queries::Field& field : index_.schema().fields) {
     const bool takes_any_bytes =
         field.type == queries::FieldType::kText || field.type == queries::FieldType::kTag;
     if (takes_any_bytes && !index_.schema().on_json) continue;
     const queries::Result<indexes::FieldValues> read = source.Read(field);
-    if (!read && read.error() == queries::NoMemory().value())
-      return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+    if (!read && read.error() == queries::NoMemory().error())
+      return std::unexpected<std::string>(queries::kNoMemoryForStep);
     if (!read) return false;
   }
   return true;
@@ -198,7 +198,7 @@ queries::Result<void> StepRun::FindWithoutIndex(int64_t work) {
   indexes::KeyFilter filter = indexes::KeyFilter::Compile(schema).value();
   for (const storage::ItemHead* item : items) {
     const queries::Result<bool> is_document = IsDocument(DocumentOf(*item), filter);
-    if (!is_document) return tl::unexpected(is_document.error());
+    if (!is_document) return std::unexpected(is_document.error());
     if (*is_document) reply_.hits.emplace_back().key = item->key();
   }
   reply_.total = reply_.hits.size();
@@ -222,23 +222,23 @@ queries::Result<StepReply> StepRun::Run() {
 
   const int64_t work = CatchUp();
   if (index_.is_stopped() && !describes) {
-    if (request_.task != Task::kDelete) return tl::unexpected(std::string(kIndexStopped));
+    if (request_.task != Task::kDelete) return std::unexpected(std::string(kIndexStopped));
     if (index_.table_id == 0) return StepReply{.state = StepReply::State::kLost};  // Just now.
-    if (const auto found = FindWithoutIndex(work); !found) return tl::unexpected(found.error());
+    if (const auto found = FindWithoutIndex(work); !found) return std::unexpected(found.error());
   } else if (!index_.is_built() && describes) {
     reply_.total = user_ == nullptr ? index_.table().size() : 0;
   } else if (!index_.IsCurrent(call_.now_ms)) {
-    if (index_.awaits_memory()) return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+    if (index_.awaits_memory()) return std::unexpected<std::string>(queries::kNoMemoryForStep);
     reply_.state = index_.is_built() ? StepReply::State::kMore : StepReply::State::kBuilding;
   } else if (const auto query = ParseQuery(index_.schema(), request_.selection.query); !query) {
-    return tl::unexpected(query.error());
+    return std::unexpected(query.error());
   } else if (request_.task == Task::kCountText) {
     reply_.counts = index_.table().CountText(*query);
   } else if (const queries::Result<void> found = Find(*query, work); !found) {
-    return tl::unexpected(found.error());
+    return std::unexpected(found.error());
   }
-  if (!cold_error_.empty()) return tl::unexpected(cold_error_);
-  if (call_.keyspace().tier().has_missed()) return tl::unexpected(std::string(kMissedValuesError));
+  if (!cold_error_.empty()) return std::unexpected(cold_error_);
+  if (call_.keyspace().tier().has_missed()) return std::unexpected(std::string(kMissedValuesError));
   if (request_.task == Task::kDelete) DeleteHits();
   if (describes) Describe();
   return std::move(reply_);

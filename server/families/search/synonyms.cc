@@ -32,12 +32,12 @@ std::vector<SynonymGroup> TakeSynonyms(queries::Words& definition) {
 queries::Result<std::string> WithSynonyms(std::string_view definition, std::string_view group,
                                           std::span<const std::string> words) {
   const auto old = base::DecodeFields<std::vector<std::string_view>>(definition);
-  if (!old) return tl::unexpected<std::string>("ERR The definition of the index is malformed");
+  if (!old) return std::unexpected<std::string>("ERR The definition of the index is malformed");
   std::set<std::string> members;
   for (const std::string& word : words) {
     const size_t size = members.insert(queries::FoldCase(word)).first->size();
     if (size == 0 || std::max(size, group.size()) > queries::kSynonymBytesMax)
-      return tl::unexpected(std::string(queries::kBadSynonym));
+      return std::unexpected(std::string(queries::kBadSynonym));
   }
   queries::Words rest = *old;
   size_t others = 0;
@@ -53,7 +53,7 @@ queries::Result<std::string> WithSynonyms(std::string_view definition, std::stri
     }
   }
   if (others + members.size() > queries::kSynonymsMax)
-    return tl::unexpected(queries::TooMany("synonyms", queries::kSynonymsMax));
+    return std::unexpected(queries::TooMany("synonyms", queries::kSynonymsMax));
 
   const std::string count = std::to_string(members.size());
   std::vector<std::string_view> all(old->data(), old->data() + begin);

@@ -29,9 +29,9 @@ class TagReceiver final : public Receiver {
       if (is_new) bytes_ += kEntryBytes + tag->size();
     }
     if (tags_.size() > queries::kListedTagsMax)
-      return tl::unexpected(queries::TooMany("tags", queries::kListedTagsMax));
+      return std::unexpected(queries::TooMany("tags", queries::kListedTagsMax));
     if (bytes_ > queries::kHitsBytesMax)
-      return tl::unexpected(queries::TooMany("bytes of tags", queries::kHitsBytesMax));
+      return std::unexpected(queries::TooMany("bytes of tags", queries::kHitsBytesMax));
     return memory.Hold(queries::QueryMemory::kHits, bytes_);
   }
 

@@ -55,7 +55,7 @@ void DropDefinition(Services& services, IndexDefinition index, const AliasUse& a
   const std::string name = alias.name.empty() ? index.name : alias.name;
   const auto edit = [index = std::move(index),
                      name](const DefinitionSet& present) -> DefinitionChanges {
-    if (FindIndex(present, name) != index) return tl::unexpected(std::string(kUnknownIndex));
+    if (FindIndex(present, name) != index) return std::unexpected(std::string(kUnknownIndex));
     std::vector<DefinitionChange> changes;
     for (std::string& entry : EntriesOf(present, index.name))
       changes.push_back({std::move(entry), std::nullopt});

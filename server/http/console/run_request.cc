@@ -8,8 +8,8 @@
 namespace server::console {
 namespace {
 
-tl::unexpected<http::HttpError> Refused(int status, std::string what) {
-  return tl::unexpected(http::HttpError{.status = status, .what = std::move(what)});
+std::unexpected<http::HttpError> Refused(int status, std::string what) {
+  return std::unexpected(http::HttpError{.status = status, .what = std::move(what)});
 }
 
 // Browsers send Sec-Fetch-Site only over TLS and to loopback addresses. Elsewhere Origin decides.
@@ -24,7 +24,7 @@ bool IsFromOwnPage(const http::Request& head) {
 
 }  // namespace
 
-tl::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head) {
+std::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head) {
   if (head.method != http::Method::kPost) return Refused(405, "only POST");
   if (!IsFromOwnPage(head)) return Refused(403, "only the console's own page may send this");
   // The body is read before the login is checked, so its size must be known and small.
@@ -44,7 +44,7 @@ tl::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head) {
   return parsed;
 }
 
-tl::expected<Commands, http::HttpError> ParseCommands(std::string_view body) {
+std::expected<Commands, http::HttpError> ParseCommands(std::string_view body) {
   resp::Parser parser({});
   parser.set_authenticated(true);
   parser.Feed(body);

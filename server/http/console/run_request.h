@@ -13,10 +13,10 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/http/protocol/message.h"
@@ -34,9 +34,9 @@ struct RunHead {
 };
 
 // Refuses requests that another site has caused. Uses only the head.
-tl::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head);
+std::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head);
 
 using Commands = std::vector<std::vector<std::string>>;
-tl::expected<Commands, http::HttpError> ParseCommands(std::string_view body);
+std::expected<Commands, http::HttpError> ParseCommands(std::string_view body);
 
 }  // namespace server::console

@@ -18,8 +18,8 @@ constexpr size_t kTagsMax = 64;
 constexpr size_t kTagBytesMax = 256;
 constexpr std::string_view kStaleDirective = "stale-while-revalidate";
 
-tl::unexpected<HttpError> BadOption(std::string what) {
-  return tl::unexpected(HttpError{.what = std::move(what)});
+std::unexpected<HttpError> BadOption(std::string what) {
+  return std::unexpected(HttpError{.what = std::move(what)});
 }
 
 std::optional<int64_t> SecondsAsMs(std::string_view text, int64_t least, int64_t most) {
@@ -29,8 +29,8 @@ std::optional<int64_t> SecondsAsMs(std::string_view text, int64_t least, int64_t
 }
 
 // Returns the parameter in milliseconds, or 0 if it is absent.
-tl::expected<int64_t, HttpError> Duration(const Request& request, std::string_view name,
-                                          int64_t least, int64_t most) {
+std::expected<int64_t, HttpError> Duration(const Request& request, std::string_view name,
+                                           int64_t least, int64_t most) {
   const std::optional<std::string_view> text = FindParameter(request.query, name);
   if (!text) return 0;
   if (const std::optional<int64_t> ms = SecondsAsMs(*text, least, most)) return *ms;
@@ -58,20 +58,20 @@ std::optional<std::string> Directive(const Request& request, std::string_view na
 }
 
 // An age of 0 gives the shortest time to live, and an excessive one the longest (RFC 9111 §1.2.2).
-tl::expected<int64_t, HttpError> AgeAsTtlMs(std::string_view name, std::string_view age) {
+std::expected<int64_t, HttpError> AgeAsTtlMs(std::string_view name, std::string_view age) {
   if (age.empty() || age.find_first_not_of("0123456789") != std::string_view::npos)
     return BadOption(std::string(name) + " is a number of seconds");
   return std::max<int64_t>(SecondsAsMs(age, 0, kTtlSecondsMax).value_or(kTtlSecondsMax * 1000), 1);
 }
 
-tl::expected<std::vector<std::string>, HttpError> SurrogateKeys(const Request& request) {
+std::expected<std::vector<std::string>, HttpError> SurrogateKeys(const Request& request) {
   std::vector<std::string> tags;
   for (const Header& header : request.headers) {
     if (header.name != "surrogate-key") continue;
     std::string_view rest = header.value;
     for (auto word = TakeWord(rest, " \t"); !word.empty(); word = TakeWord(rest, " \t")) {
       auto tag = ParseTag(word);
-      if (!tag) return tl::unexpected(tag.error());
+      if (!tag) return std::unexpected(tag.error());
       if (std::ranges::find(tags, *tag) == tags.end()) tags.push_back(std::move(*tag));
       if (tags.size() > kTagsMax) return BadOption("a key has at most 64 tags");
     }
@@ -83,12 +83,12 @@ tl::expected<std::vector<std::string>, HttpError> SurrogateKeys(const Request& r
 
 ParsedOptions ParseReadOptions(const Request& request) {
   const auto lease_ms = Duration(request, "lease", 1, kLeaseSecondsMax);
-  if (!lease_ms) return tl::unexpected(lease_ms.error());
+  if (!lease_ms) return std::unexpected(lease_ms.error());
   if (*lease_ms == 0) return CacheOptions();
   const auto wait_ms = Duration(request, "wait", 0, kWaitSecondsMax);
-  if (!wait_ms) return tl::unexpected(wait_ms.error());
+  if (!wait_ms) return std::unexpected(wait_ms.error());
   const auto early_ms = Duration(request, "early", 0, kTtlSecondsMax);
-  if (!early_ms) return tl::unexpected(early_ms.error());
+  if (!early_ms) return std::unexpected(early_ms.error());
   if (request.Find("if-match")) {
     return BadOption("If-Match cannot be combined with a lease");
   }
@@ -111,7 +111,7 @@ ParsedOptions ParseStoreOptions(const Request& request, bool has_tags) {
   }
   options.obeys_max_age = true;
   auto tags = SurrogateKeys(request);
-  if (!tags) return tl::unexpected(tags.error());
+  if (!tags) return std::unexpected(tags.error());
   options.tags = std::move(*tags);
   if (const auto stale = Directive(request, kStaleDirective)) {
     const std::optional<int64_t> stale_ms = SecondsAsMs(*stale, 0, kTtlSecondsMax);
@@ -126,18 +126,18 @@ ParsedOptions ParseRenewalOptions(const Request& request) {
   if (token.empty()) return BadOption("X-Lease is missing");
   if (request.method == Method::kDelete) return CacheOptions{.token = token};
   const auto lease_ms = Duration(request, "lease", 1, kLeaseSecondsMax);
-  if (!lease_ms) return tl::unexpected(lease_ms.error());
+  if (!lease_ms) return std::unexpected(lease_ms.error());
   if (*lease_ms == 0) return BadOption("the parameter lease is missing");
   return CacheOptions{.lease_ms = *lease_ms, .token = token};
 }
 
 ParsedOptions ParsePurgeOptions(const Request& request) {
   const auto stale_ms = Duration(request, "stale", 1, kTtlSecondsMax);
-  if (!stale_ms) return tl::unexpected(stale_ms.error());
+  if (!stale_ms) return std::unexpected(stale_ms.error());
   return CacheOptions{.stale_ms = *stale_ms};
 }
 
-tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options) {
+std::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options) {
   std::optional<std::string> ttl(FindParameter(request.query, "ttl"));
   if (!ttl) ttl = request.Find("x-ttl");
   if (!ttl && options.obeys_max_age) {
@@ -152,7 +152,7 @@ tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOpt
   return BadOption("the time to live is a number of seconds, from 1");
 }
 
-tl::expected<std::string, HttpError> ParseTag(std::string_view encoded) {
+std::expected<std::string, HttpError> ParseTag(std::string_view encoded) {
   std::optional<std::string> tag = PercentDecode(encoded);
   if (!tag || tag->empty() || tag->size() > kTagBytesMax) {
     return BadOption("a tag is percent-encoded, and has 1 to 256 bytes");

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/http/protocol/message.h"
@@ -23,7 +23,7 @@ struct CacheOptions {
   std::vector<std::string> tags = {};
 };
 
-using ParsedOptions = tl::expected<CacheOptions, HttpError>;
+using ParsedOptions = std::expected<CacheOptions, HttpError>;
 
 // Each reads only the options of its kind of request.
 ParsedOptions ParseReadOptions(const Request& request);
@@ -32,10 +32,10 @@ ParsedOptions ParseRenewalOptions(const Request& request);  // DELETE renews for
 ParsedOptions ParsePurgeOptions(const Request& request);
 
 // Returns the time to live of a PUT in milliseconds, or 0 if it has none.
-tl::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options);
+std::expected<int64_t, HttpError> ParseTtl(const Request& request, const CacheOptions& options);
 
 // Decodes a tag of a path or of Surrogate-Key.
-tl::expected<std::string, HttpError> ParseTag(std::string_view encoded);
+std::expected<std::string, HttpError> ParseTag(std::string_view encoded);
 // A Redis client may give a tag any bytes, so those that Surrogate-Key cannot hold are escaped.
 std::string EncodeTag(std::string_view tag);
 

@@ -19,7 +19,7 @@ constexpr std::string_view kBracedNotePrefix = "http-type/{";  // For other keys
 // encodings treats the combined text as an invalid content type.
 constexpr char kBeforeEncoding = '\n';
 
-using Failure = tl::unexpected<HttpError>;
+using Failure = std::unexpected<HttpError>;
 
 // By Resource.
 constexpr std::string_view kResourcePaths[] = {"/v1/keys/", "/v1/leases/", "/v1/tags/"};
@@ -194,7 +194,7 @@ ParsedOptions OptionsOf(Resource resource, const Request& request, bool has_tags
   return ParseStoreOptions(request, has_tags);
 }
 
-tl::expected<std::string, HttpError> ParseKey(std::string_view encoded) {
+std::expected<std::string, HttpError> ParseKey(std::string_view encoded) {
   std::optional<std::string> key = PercentDecode(encoded);
   if (!key || key->empty()) return Failure(HttpError{.what = "the key is empty or malformed"});
   if (key->starts_with(kNotePrefix) || key->starts_with(kBracedNotePrefix)) {
@@ -204,7 +204,7 @@ tl::expected<std::string, HttpError> ParseKey(std::string_view encoded) {
 }
 
 // Adds what only the PUT of a key has.
-tl::expected<KeyRequest, HttpError> ParsePut(const Request& request, KeyRequest parsed) {
+std::expected<KeyRequest, HttpError> ParsePut(const Request& request, KeyRequest parsed) {
   parsed.content_type = request.Find("content-type").value_or("");
   if (parsed.content_type.size() > kContentTypeMax) {
     return Failure(HttpError{.what = "the Content-Type is too long"});
@@ -300,7 +300,7 @@ std::string_view MethodsOf(Resource resource) {
   return resource == Resource::kLease ? "PUT, DELETE" : "DELETE";
 }
 
-tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags) {
+std::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags) {
   const std::optional<Resource> resource = ResourceOf(request.path);
   if (!resource) return Failure(HttpError{.status = 404, .what = "there is nothing here"});
   if (!Allows(*resource, request.method)) {

@@ -21,10 +21,10 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/http/protocol/cache_options.h"
@@ -61,7 +61,7 @@ struct KeyRequest {
 
 // Uses only the head, so it can be called before the body arrives.
 // `has_tags` is the setting http-tags.
-tl::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags = true);
+std::expected<KeyRequest, HttpError> ParseKeyRequest(const Request& request, bool has_tags = true);
 
 // Returns the command's arguments. `value` is the body of a PUT.
 std::vector<std::string> CommandFor(const KeyRequest& request, std::string value);

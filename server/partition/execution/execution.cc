@@ -214,7 +214,7 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
       fetched_bytes += item.location().value_bytes();
     const size_t unasked = fetched_bytes - fetched.bytes();
     if (status && unasked > base::kUnreservedBytes && !fetched.Grow(unasked))
-      status = tl::unexpected(storage::Error{storage::Code::kNoMemory, ""});
+      status = std::unexpected(storage::Error{storage::Code::kNoMemory, ""});
     if (!status || (savepoint_ != nullptr && tier.Misses(item))) return;
     status =
         LoadValue(request.database, std::string(item.key()), memory, request.command->Has(kRead));

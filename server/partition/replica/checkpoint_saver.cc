@@ -64,7 +64,7 @@ struct CheckpointSaver::Running {
     using Kind = storage::CheckpointStore::Kind;
     const Kind kind = full ? Kind::kFull : Kind::kIncremental;
     const auto take = [this](auto opened) -> storage::Status {
-      if (!opened) return tl::unexpected(opened.error());
+      if (!opened) return std::unexpected(opened.error());
       writer = std::move(*opened);
       return {};
     };

@@ -31,7 +31,7 @@ void OwnCopies::Find(std::string_view chunk, SnapshotRowJoiner& rows, storage::K
     return storage::Status();
   });
   if (!unwritten.empty() && keyspace.has_undo_log())
-    status_ = tl::unexpected(storage::Error{storage::Code::kIo, "a change may still be undone"});
+    status_ = std::unexpected(storage::Error{storage::Code::kIo, "a change may still be undone"});
   if (status_ && !unwritten.empty())
     status_ = storage::SpillValues(keyspace, unwritten, store, partition);
   for (const auto& [key, row] : lost_rows) Add(key, row, keyspace);

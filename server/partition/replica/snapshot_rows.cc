@@ -62,7 +62,7 @@ storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
   while (out.size() < bytes_max && !done_) {
     if (key_.empty() && value_.empty()) {
       const auto row = reader_.Next();
-      if (!row) return tl::unexpected(row.error());
+      if (!row) return std::unexpected(row.error());
       done_ = !*row;
       if (done_) break;
       value_ = (*row)->value;

@@ -52,7 +52,7 @@ void SnapshotSender::ReadOn() {
         if (!reading->reader) {
           auto reader = storage::NewCountedReader(store, options.partition);
           if (!reader) {
-            reading->status = tl::unexpected(reader.error());
+            reading->status = std::unexpected(reader.error());
             return;
           }
           reading->reader = std::move(*reader);
@@ -134,7 +134,7 @@ struct SnapshotReceiver::Writing {
     if (opened) {
       writer = std::move(*opened);
     } else {
-      status = tl::unexpected(opened.error());
+      status = std::unexpected(opened.error());
     }
   }
 
@@ -148,7 +148,7 @@ struct SnapshotReceiver::Writing {
 
   void Finish(const raft::SnapshotInfo& snapshot, uint64_t hash_seed) {
     if (status && !rows.whole()) {
-      status = tl::unexpected(
+      status = std::unexpected(
           storage::Error{storage::Code::kCorrupt, "a snapshot ends in the middle of a row"});
     }
     if (status) {

@@ -22,8 +22,8 @@ constexpr int64_t kClusterPortOffset = 10000;  // As in Redis Cluster.
 
 constexpr const char* kImmutable = "can't set immutable config";
 
-tl::unexpected<ConfigError> Refuse(const std::string& why) {
-  return tl::unexpected(
+std::unexpected<ConfigError> Refuse(const std::string& why) {
+  return std::unexpected(
       ConfigError{"*** FATAL CONFIG ERROR (LoomCache " + std::string(kVersion) + ") ***\n" + why});
 }
 
@@ -81,16 +81,16 @@ Config::Config() : origins_(AllSettings().size(), Origin::kDefault) {
   }
 }
 
-tl::expected<Config, ConfigError> Config::Load(const Sources& sources,
-                                               const ClusterSource& cluster) {
+std::expected<Config, ConfigError> Config::Load(const Sources& sources,
+                                                const ClusterSource& cluster) {
   const auto command_line = ReadCommandLine(sources.arguments);
-  if (!command_line) return tl::unexpected(command_line.error());
+  if (!command_line) return std::unexpected(command_line.error());
 
   Config config;
   std::vector<Directive> file_directives;
   if (!command_line->file.empty()) {
     Directives read = ReadConfigFile(command_line->file);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     file_directives = std::move(*read);
     // Rewrite must find the file after the server changes its working directory.
     std::error_code ignored;
@@ -98,26 +98,26 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources,
   }
   if (command_line->reads_standard_input && sources.standard_input != nullptr) {
     Directives read = ReadConfigStream(*sources.standard_input, "standard input");
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     file_directives.insert(file_directives.end(), read->begin(), read->end());
   }
   auto environment = ReadEnvironment(sources.environment);
-  if (!environment) return tl::unexpected(environment.error());
+  if (!environment) return std::unexpected(environment.error());
   config.warnings_ = std::move(environment->warnings);
 
   std::vector<Directive> argument_directives = command_line->directives;
   PreferNodeZone({&file_directives, &environment->directives, &argument_directives});
   if (auto applied = config.Apply(file_directives, Origin::kFile); !applied) {
-    return tl::unexpected(applied.error());
+    return std::unexpected(applied.error());
   }
   if (auto applied = config.Apply(environment->directives, Origin::kEnvironment); !applied) {
-    return tl::unexpected(applied.error());
+    return std::unexpected(applied.error());
   }
   if (auto applied = config.Apply(argument_directives, Origin::kCommandLine); !applied) {
-    return tl::unexpected(applied.error());
+    return std::unexpected(applied.error());
   }
   if (auto settled = config.SettleWith(sources, cluster); !settled)
-    return tl::unexpected(settled.error());
+    return std::unexpected(settled.error());
   std::vector<const Setting*> given;
   for (const Setting& setting : AllSettings()) {
     if (config.OriginOf(setting) != Origin::kDefault) given.push_back(&setting);
@@ -130,8 +130,8 @@ tl::expected<Config, ConfigError> Config::Load(const Sources& sources,
 
 Config::Origin& Config::OriginOf(const Setting& setting) { return origins_[IndexOf(setting)]; }
 
-tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& directives,
-                                              Origin origin) {
+std::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& directives,
+                                               Origin origin) {
   for (const Directive& directive : directives) {
     const Setting* const setting = FindSetting(directive.args[0]);
     if (setting == nullptr && IsModuleSetting(directive.args[0])) {
@@ -141,7 +141,7 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
     }
     if (setting == nullptr) {
       const std::string hint = SuggestSetting(directive.args[0], origin == Origin::kCommandLine);
-      return tl::unexpected(
+      return std::unexpected(
           BadDirective(directive, "Bad directive or wrong number of arguments" + hint));
     }
     // Lines of one source add to a list. The next source replaces it.
@@ -152,14 +152,14 @@ tl::expected<void, ConfigError> Config::Apply(const std::vector<Directive>& dire
     }
     std::string fault = SetFromArguments(*setting, values, settings_);
     if (fault == kNotMemory) fault += kMemoryUnits;
-    if (!fault.empty()) return tl::unexpected(BadDirective(directive, fault));
+    if (!fault.empty()) return std::unexpected(BadDirective(directive, fault));
     OriginOf(*setting) = origin;
   }
   return {};
 }
 
-tl::expected<void, ConfigError> Config::SettleWith(const Sources& sources,
-                                                   const ClusterSource& cluster) {
+std::expected<void, ConfigError> Config::SettleWith(const Sources& sources,
+                                                    const ClusterSource& cluster) {
   const Config given = *this;
   auto settled = Settle(sources, cluster.recall ? cluster.recall(settings_) : SettingValues());
   if (!settled || !cluster.ask) return settled;
@@ -210,8 +210,8 @@ std::string Config::SettleGrowth(const SettingValues& of_cluster) {
 }
 
 // Fills in defaults that depend on other settings, and checks for conflicts.
-tl::expected<void, ConfigError> Config::Settle(const Sources& sources,
-                                               const SettingValues& of_cluster) {
+std::expected<void, ConfigError> Config::Settle(const Sources& sources,
+                                                const SettingValues& of_cluster) {
   std::string fault = SettleGrowth(of_cluster);
   if (fault.empty()) fault = SettleView();
   if (fault.empty()) fault = FillFromEnvironment(sources.environment, settings_);
@@ -335,7 +335,7 @@ Config::NamesAndValues Config::Get(std::span<const std::string_view> patterns) c
 
 Config::SetResult Config::Set(std::span<const std::string_view> names_and_values) {
   if (names_and_values.empty() || names_and_values.size() % 2 != 0) {
-    return tl::unexpected(std::string("ERR syntax error"));
+    return std::unexpected(std::string("ERR syntax error"));
   }
   // Redis validates all names before any value.
   std::vector<const Setting*> named;
@@ -343,14 +343,14 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
     const std::string_view name = names_and_values[i];
     const Setting* const setting = FindSetting(name);
     if (setting == nullptr || setting->only_in_files) {
-      return tl::unexpected("ERR Unknown option or number of arguments for CONFIG SET - '" +
-                            std::string(name) + "'");
+      return std::unexpected("ERR Unknown option or number of arguments for CONFIG SET - '" +
+                             std::string(name) + "'");
     }
     if (!setting->is_refused() && setting->when == When::kAtStart) {
-      return tl::unexpected(ConfigSetError(name, kImmutable));
+      return std::unexpected(ConfigSetError(name, kImmutable));
     }
     if (std::find(named.begin(), named.end(), setting) != named.end()) {
-      return tl::unexpected(ConfigSetError(name, "duplicate parameter"));
+      return std::unexpected(ConfigSetError(name, "duplicate parameter"));
     }
     named.push_back(setting);
   }
@@ -360,21 +360,21 @@ Config::SetResult Config::Set(std::span<const std::string_view> names_and_values
     const std::string value(names_and_values[2 * i + 1]);
     Clear(*named[i], changed);
     const std::string fault = SetFromArguments(*named[i], Arguments(&value, 1), changed);
-    if (!fault.empty()) return tl::unexpected(ConfigSetError(names_and_values[2 * i], fault));
+    if (!fault.empty()) return std::unexpected(ConfigSetError(names_and_values[2 * i], fault));
     if (named[i]->when == When::kAtStartHere &&
         FormatValue(*named[i], changed) != FormatValue(*named[i], settings_)) {
-      return tl::unexpected(ConfigSetError(names_and_values[2 * i], kImmutable));
+      return std::unexpected(ConfigSetError(names_and_values[2 * i], kImmutable));
     }
   }
   // Otherwise CONFIG REWRITE could also write a file that prevents startup.
   if (const std::string fault = FaultOfHttp(changed); !fault.empty()) {
-    return tl::unexpected(ConfigSetError("http-data", fault));
+    return std::unexpected(ConfigSetError("http-data", fault));
   }
   if (const std::string fault = FaultOfZone(changed); !fault.empty()) {
-    return tl::unexpected(ConfigSetError("node-zone", fault));
+    return std::unexpected(ConfigSetError("node-zone", fault));
   }
   if (changed.one_redis() != settings_.one_redis()) {
-    return tl::unexpected(ConfigSetError("cluster-view", "'one-redis' is fixed at the start"));
+    return std::unexpected(ConfigSetError("cluster-view", "'one-redis' is fixed at the start"));
   }
   changed.hz = ClampHz(changed.hz);
   settings_ = std::move(changed);
@@ -437,9 +437,9 @@ void Config::SetUsers(std::vector<std::vector<std::string>> users) {
   OriginOf(*FindSetting("user")) = Origin::kConfigSet;
 }
 
-tl::expected<void, std::string> Config::Rewrite() {
+std::expected<void, std::string> Config::Rewrite() {
   if (file_.empty()) {
-    return tl::unexpected(std::string("ERR The server is running without a config file"));
+    return std::unexpected(std::string("ERR The server is running without a config file"));
   }
   Settings written = settings_;
   if (threads_are_auto_) written.threads = kAutomaticThreads;
@@ -450,7 +450,7 @@ tl::expected<void, std::string> Config::Rewrite() {
     lines.push_back({.setting = &setting, .line = FormatLine(setting, written)});
   }
   if (auto rewritten = RewriteConfigFile(file_, lines); !rewritten) {
-    return tl::unexpected("ERR Rewriting config file: " + rewritten.error());
+    return std::unexpected("ERR Rewriting config file: " + rewritten.error());
   }
   for (const NewLine& line : lines) {
     // The environment and the command line will override the file again.

@@ -5,10 +5,11 @@
 // startup, and the error says where it was set. A Redis or Valkey setting that this server ignores
 // causes a warning.
 //
-//   tl::expected<Config, ConfigError> config = Config::Load({.arguments = ..., ...});
+//   std::expected<Config, ConfigError> config = Config::Load({.arguments = ..., ...});
 //   listen(config->settings().port);
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <istream>
 #include <optional>
@@ -16,7 +17,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 #include <vector>
 
@@ -44,12 +44,12 @@ class Config {
     std::function<SettingValues(const Settings&)> recall = nullptr;
     // Those of the cluster that the node is about to join, or why it cannot start. It gets valid
     // settings. A setting that was given must have the cluster's value.
-    std::function<tl::expected<SettingValues, std::string>(const Settings&)> ask = nullptr;
+    std::function<std::expected<SettingValues, std::string>(const Settings&)> ask = nullptr;
   };
 
-  [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources,
-                                                              const ClusterSource& cluster);
-  [[nodiscard]] static tl::expected<Config, ConfigError> Load(const Sources& sources) {
+  [[nodiscard]] static std::expected<Config, ConfigError> Load(const Sources& sources,
+                                                               const ClusterSource& cluster);
+  [[nodiscard]] static std::expected<Config, ConfigError> Load(const Sources& sources) {
     return Load(sources, {});
   }
 
@@ -62,7 +62,7 @@ class Config {
 
   // CONFIG SET. Applies all pairs or none. Returns the named settings for the server to act on, or
   // the error reply ("ERR ...").
-  using SetResult = tl::expected<std::vector<const Setting*>, std::string>;
+  using SetResult = std::expected<std::vector<const Setting*>, std::string>;
   [[nodiscard]] SetResult Set(std::span<const std::string_view> names_and_values);
 
   // Uses the cluster's value of a shared setting. Nullopt returns from such a value to the
@@ -94,7 +94,7 @@ class Config {
 
   // CONFIG REWRITE. Writes the values from the command line, Set and Adopt to the file, but not
   // values from the environment. Returns the error reply ("ERR ...").
-  [[nodiscard]] tl::expected<void, std::string> Rewrite();
+  [[nodiscard]] std::expected<void, std::string> Rewrite();
 
   const std::string& file() const { return file_; }  // Absolute; empty without one.
 
@@ -102,9 +102,9 @@ class Config {
   enum class Origin { kDefault, kFile, kEnvironment, kCommandLine, kConfigSet, kShared };
 
   Config();
-  tl::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
-  tl::expected<void, ConfigError> SettleWith(const Sources& sources, const ClusterSource& cluster);
-  tl::expected<void, ConfigError> Settle(const Sources& sources, const SettingValues& of_cluster);
+  std::expected<void, ConfigError> Apply(const std::vector<Directive>& directives, Origin origin);
+  std::expected<void, ConfigError> SettleWith(const Sources& sources, const ClusterSource& cluster);
+  std::expected<void, ConfigError> Settle(const Sources& sources, const SettingValues& of_cluster);
   // These two return the error, or an empty string.
   std::string SettleGrowth(const SettingValues& of_cluster);
   std::string SettleView();

@@ -41,17 +41,17 @@ std::string WithoutSecret(const std::string& text) {
 
 class Reader {
  public:
-  tl::expected<void, ConfigError> ReadFile(const std::string& path, int depth) {
+  std::expected<void, ConfigError> ReadFile(const std::string& path, int depth) {
     const auto text = ReadTextFile(path);
     if (!text) {
-      return tl::unexpected(
+      return std::unexpected(
           ConfigError{"Fatal error, can't open config file '" + path + "': " + text.error()});
     }
     return ReadText(*text, path, depth);
   }
 
-  tl::expected<void, ConfigError> ReadText(std::string_view rest, const std::string& name,
-                                           int depth) {
+  std::expected<void, ConfigError> ReadText(std::string_view rest, const std::string& name,
+                                            int depth) {
     for (int number = 1; !rest.empty(); ++number) {
       const std::string_view line = base::TakePart(rest, '\n');
       const std::string_view text = base::Trim(line);
@@ -63,7 +63,7 @@ class Reader {
                           .args = {}};
       std::optional<std::vector<std::string>> args = resp::SplitArgs(text);
       if (!args) {
-        return tl::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
+        return std::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
       }
       directive.args = std::move(*args);
       directive.args[0] = base::ToLower(directive.args[0]);
@@ -76,12 +76,12 @@ class Reader {
     return {};
   }
 
-  tl::expected<void, ConfigError> Include(const Directive& directive, int depth) {
+  std::expected<void, ConfigError> Include(const Directive& directive, int depth) {
     if (directive.args.size() != 2) {
-      return tl::unexpected(BadDirective(directive, "wrong number of arguments"));
+      return std::unexpected(BadDirective(directive, "wrong number of arguments"));
     }
     if (depth >= kIncludeDepthMax) {
-      return tl::unexpected(BadDirective(directive, "includes are nested too deeply"));
+      return std::unexpected(BadDirective(directive, "includes are nested too deeply"));
     }
     for (const std::string& path : Expand(directive.args[1])) {
       if (auto read = ReadFile(path, depth + 1); !read) return read;
@@ -108,21 +108,21 @@ ConfigError BadDirective(const Directive& directive, const std::string& why) {
 
 Directives ReadConfigFile(const std::string& path) {
   Reader reader;
-  if (auto read = reader.ReadFile(path, 0); !read) return tl::unexpected(read.error());
+  if (auto read = reader.ReadFile(path, 0); !read) return std::unexpected(read.error());
   return reader.Take();
 }
 
 Directives ReadConfigStream(std::istream& stream, const std::string& name) {
   const auto text = DecodeText(std::string(std::istreambuf_iterator<char>(stream), {}));
-  if (!text) return tl::unexpected(ConfigError{"Fatal error, " + name + " " + text.error()});
+  if (!text) return std::unexpected(ConfigError{"Fatal error, " + name + " " + text.error()});
   Reader reader;
-  if (auto read = reader.ReadText(*text, name, 0); !read) return tl::unexpected(read.error());
+  if (auto read = reader.ReadText(*text, name, 0); !read) return std::unexpected(read.error());
   return reader.Take();
 }
 
 Directives ReadIncluded(const Directive& include) {
   Reader reader;
-  if (auto read = reader.Include(include, 0); !read) return tl::unexpected(read.error());
+  if (auto read = reader.Include(include, 0); !read) return std::unexpected(read.error());
   return reader.Take();
 }
 

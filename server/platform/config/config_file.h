@@ -2,9 +2,9 @@
 // quoting as resp::SplitArgs has it, and "include" with glob patterns.
 #pragma once
 
+#include <expected>
 #include <istream>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/platform/config/setting_table.h"
@@ -25,7 +25,7 @@ struct Directive {
 
 ConfigError BadDirective(const Directive& directive, const std::string& why);
 
-using Directives = tl::expected<std::vector<Directive>, ConfigError>;
+using Directives = std::expected<std::vector<Directive>, ConfigError>;
 Directives ReadConfigFile(const std::string& path);
 Directives ReadConfigStream(std::istream& stream, const std::string& name);
 Directives ReadIncluded(const Directive& include);  // For an "include" outside of a file.
@@ -37,7 +37,7 @@ struct NewLine {
   const Setting* setting;
   std::string line;
 };
-tl::expected<void, std::string> RewriteConfigFile(const std::string& path,
-                                                  const std::vector<NewLine>& lines);
+std::expected<void, std::string> RewriteConfigFile(const std::string& path,
+                                                   const std::vector<NewLine>& lines);
 
 }  // namespace server

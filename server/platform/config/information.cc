@@ -49,13 +49,13 @@ std::string ListSettings() {
   return list;
 }
 
-tl::expected<std::string, std::string> ExplainSetting(std::string_view name) {
+std::expected<std::string, std::string> ExplainSetting(std::string_view name) {
   if (name.starts_with("--")) name.remove_prefix(2);
   if (name == "include") return "include\n  Reads another configuration file at this point.\n";
   const Setting* const setting = FindSetting(name);
   if (setting == nullptr) {
-    return tl::unexpected("No such setting; --help settings lists them" + SuggestSetting(name) +
-                          "\n");
+    return std::unexpected("No such setting; --help settings lists them" + SuggestSetting(name) +
+                           "\n");
   }
   std::string text = std::string(setting->name) + "\n  " + DescribeSetting(*setting) + "\n";
   const auto add = [&text](std::string_view label, std::string_view value) {
@@ -70,7 +70,7 @@ tl::expected<std::string, std::string> ExplainSetting(std::string_view name) {
 
 }  // namespace
 
-std::optional<tl::expected<std::string, std::string>> Information(
+std::optional<std::expected<std::string, std::string>> Information(
     std::span<const std::string> arguments) {
   if (arguments.empty()) return std::nullopt;
   if (arguments[0] == "--version" || arguments[0] == "-v") {

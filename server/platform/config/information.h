@@ -2,17 +2,17 @@
 // same words.
 #pragma once
 
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "server/platform/config/setting_table.h"
 
 namespace server {
 
 // Returns the text or error to print before exiting, or nullopt if neither option is given.
-std::optional<tl::expected<std::string, std::string>> Information(
+std::optional<std::expected<std::string, std::string>> Information(
     std::span<const std::string> arguments);
 
 // Explains the setting, or why it has no effect here.

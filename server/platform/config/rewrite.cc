@@ -140,12 +140,12 @@ bool ReplaceFile(const std::string& path, std::string_view bytes) {
 
 }  // namespace
 
-tl::expected<void, std::string> RewriteConfigFile(const std::string& path,
-                                                  const std::vector<NewLine>& lines) {
+std::expected<void, std::string> RewriteConfigFile(const std::string& path,
+                                                   const std::vector<NewLine>& lines) {
   const auto text = ReadTextFile(path);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   const std::string merged = Merge(ReadLines(*text), lines);
-  if (!ReplaceFile(path, merged)) return tl::unexpected(std::string(std::strerror(errno)));
+  if (!ReplaceFile(path, merged)) return std::unexpected(std::string(std::strerror(errno)));
   return {};
 }
 

@@ -63,18 +63,18 @@ bool IsRedisServer(const std::string& argument) {
 }
 
 // "--name" or "--name value ...": Redis appends the text to the configuration file.
-tl::expected<Directive, ConfigError> ReadOption(const std::string& argument) {
+std::expected<Directive, ConfigError> ReadOption(const std::string& argument) {
   Directive directive{.where = "Reading the command line", .text = argument, .args = {}};
   auto words = resp::SplitArgs(std::string_view(argument).substr(2));
   if (!words || words->empty()) {
-    return tl::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
+    return std::unexpected(BadDirective(directive, "Unbalanced quotes in configuration line"));
   }
   directive.args = std::move(*words);
   directive.args[0] = base::ToLower(directive.args[0]);
   return directive;
 }
 
-tl::expected<std::vector<Directive>, ConfigError> ExpandIncludes(std::vector<Directive> given) {
+std::expected<std::vector<Directive>, ConfigError> ExpandIncludes(std::vector<Directive> given) {
   std::vector<Directive> expanded;
   for (Directive& directive : given) {
     if (directive.args[0] != "include") {
@@ -82,7 +82,7 @@ tl::expected<std::vector<Directive>, ConfigError> ExpandIncludes(std::vector<Dir
       continue;
     }
     const Directives included = ReadIncluded(directive);
-    if (!included) return tl::unexpected(included.error());
+    if (!included) return std::unexpected(included.error());
     expanded.insert(expanded.end(), included->begin(), included->end());
   }
   return expanded;
@@ -128,7 +128,7 @@ void FillFromPod(std::span<const std::string> environment, Settings& settings) {
 
 }  // namespace
 
-tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::string> environment) {
+std::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::string> environment) {
   Environment read;
   for (const std::string& entry : environment) {
     if (!entry.starts_with(kPrefix)) continue;
@@ -169,7 +169,7 @@ tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::stri
   return read;
 }
 
-tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::string> arguments) {
+std::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::string> arguments) {
   CommandLine line;
   if (!arguments.empty() && IsRedisServer(arguments[0])) arguments = arguments.subspan(1);
   // The next argument is a value, even if it looks like an option.
@@ -183,7 +183,7 @@ tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::stri
       line.reads_standard_input = true;
     } else if (is_option) {
       auto option = ReadOption(argument);
-      if (!option) return tl::unexpected(option.error());
+      if (!option) return std::unexpected(option.error());
       // A bare --save means no save points, also before another option.
       const bool is_bare = option->args.size() == 1;
       needs_value = is_bare && option->args[0] != "save";
@@ -193,7 +193,7 @@ tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::stri
       needs_value = false;
     } else {
       const Directive stray{.where = "Reading the command line", .text = argument, .args = {}};
-      return tl::unexpected(BadDirective(stray, "Bad directive or wrong number of arguments"));
+      return std::unexpected(BadDirective(stray, "Bad directive or wrong number of arguments"));
     }
   }
   for (Directive& directive : line.directives) {
@@ -201,7 +201,7 @@ tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::stri
     directive.text = QuotedText(directive.args);
   }
   auto expanded = ExpandIncludes(std::move(line.directives));
-  if (!expanded) return tl::unexpected(expanded.error());
+  if (!expanded) return std::unexpected(expanded.error());
   line.directives = std::move(*expanded);
   return line;
 }

@@ -17,7 +17,7 @@ struct Environment {
   std::vector<Directive> directives;
   std::vector<std::string> warnings;
 };
-tl::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::string> environment);
+std::expected<Environment, ConfigError> ReadEnvironment(std::span<const std::string> environment);
 
 // The syntax of redis-server: a file, then options with their values, as separate arguments or as
 // one ("--save 60 1000"). The first argument may be "redis-server", as in container commands
@@ -27,7 +27,7 @@ struct CommandLine {
   bool reads_standard_input = false;
   std::vector<Directive> directives;
 };
-tl::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::string> arguments);
+std::expected<CommandLine, ConfigError> ReadCommandLine(std::span<const std::string> arguments);
 
 // Reads the variables that are not settings: one for each peer, and the pod details from the
 // Kubernetes downward API. A manifest then need not repeat them.

@@ -295,11 +295,11 @@ bool IsHostName(std::string_view text) {
   });
 }
 
-tl::expected<MasterAddress, std::string> ParseMasterAddress(std::string_view host,
-                                                            std::string_view port) {
+std::expected<MasterAddress, std::string> ParseMasterAddress(std::string_view host,
+                                                             std::string_view port) {
   const auto number = base::ParseNumber<uint16_t>(port);
-  if (!number) return tl::unexpected(std::string("Invalid master port"));
-  if (!IsHostName(host)) return tl::unexpected(std::string("Invalid master host"));
+  if (!number) return std::unexpected(std::string("Invalid master port"));
+  if (!IsHostName(host)) return std::unexpected(std::string("Invalid master host"));
   return MasterAddress{std::string(host), *number};
 }
 

@@ -1,7 +1,7 @@
 // Settings whose value is a list with a syntax of its own.
 #pragma once
 
-#include <tl/expected.hpp>
+#include <expected>
 
 #include "server/platform/config/setting_table.h"
 
@@ -26,7 +26,7 @@ SpecialKind ReplicaOfValue();          // replicaof no one
 
 // Accepts names and addresses. They appear in INFO, the log and the configuration file.
 bool IsHostName(std::string_view text);
-tl::expected<MasterAddress, std::string> ParseMasterAddress(std::string_view host,
-                                                            std::string_view port);
+std::expected<MasterAddress, std::string> ParseMasterAddress(std::string_view host,
+                                                             std::string_view port);
 
 }  // namespace server

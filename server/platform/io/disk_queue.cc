@@ -22,17 +22,17 @@ DiskQueue::DiskQueue(std::function<void()> on_woken)
   for (size_t slot = kSlots; slot > 0; --slot) free_slots_.push_back(slot - 1);
 }
 
-tl::expected<std::unique_ptr<DiskQueue>, std::string> DiskQueue::Open(
+std::expected<std::unique_ptr<DiskQueue>, std::string> DiskQueue::Open(
     EventLoop& loop, std::function<void()> on_woken) {
   std::unique_ptr<DiskQueue> queue(new DiskQueue(std::move(on_woken)));
   aio_context_t context = 0;
-  if (syscall(SYS_io_setup, kSlots, &context) < 0) return tl::unexpected(std::strerror(errno));
+  if (syscall(SYS_io_setup, kSlots, &context) < 0) return std::unexpected(std::strerror(errno));
   queue->context_ = context;
   queue->signal_ = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-  if (queue->signal_ < 0) return tl::unexpected(std::strerror(errno));
+  if (queue->signal_ < 0) return std::unexpected(std::strerror(errno));
   queue->poll_ = MakeHandle<uv_poll_t>(
       [&](uv_poll_t* raw) { return uv_poll_init(loop.raw(), raw, queue->signal_); }, queue.get());
-  if (!queue->poll_) return tl::unexpected(std::string("its descriptor cannot be polled"));
+  if (!queue->poll_) return std::unexpected(std::string("its descriptor cannot be polled"));
   uv_poll_start(queue->poll_.get(), UV_READABLE,
                 [](uv_poll_t* raw, int, int) { static_cast<DiskQueue*>(raw->data)->Collect(); });
   return queue;

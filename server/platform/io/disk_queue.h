@@ -7,11 +7,11 @@
 
 #include <cstdint>
 #include <deque>
+#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/platform/io/event_loop.h"
@@ -32,8 +32,8 @@ class DiskQueue {
   };
 
   // `on_woken` runs before each batch of results.
-  static tl::expected<std::unique_ptr<DiskQueue>, std::string> Open(EventLoop& loop,
-                                                                    std::function<void()> on_woken);
+  static std::expected<std::unique_ptr<DiskQueue>, std::string> Open(
+      EventLoop& loop, std::function<void()> on_woken);
   ~DiskQueue();  // Waits for the reads in flight, and reports none of them.
   DiskQueue(const DiskQueue&) = delete;
   DiskQueue& operator=(const DiskQueue&) = delete;

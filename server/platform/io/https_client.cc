@@ -27,10 +27,10 @@ HttpsClient::HttpsClient(std::string authorities_file)
     : authorities_file_(std::move(authorities_file)),
       handle_(curl_easy_init(), curl_easy_cleanup) {}
 
-tl::expected<HttpsClient::Response, std::string> HttpsClient::Send(const Request& request) {
+std::expected<HttpsClient::Response, std::string> HttpsClient::Send(const Request& request) {
   CURL* const curl = handle_.get();
-  if (curl == nullptr) return tl::unexpected<std::string>("libcurl cannot start");
-  if (is_cancelled_) return tl::unexpected<std::string>("the request is cancelled");
+  if (curl == nullptr) return std::unexpected<std::string>("libcurl cannot start");
+  if (is_cancelled_) return std::unexpected<std::string>("the request is cancelled");
   curl_slist* headers = nullptr;
   for (const std::string& header : request.headers)
     headers = curl_slist_append(headers, header.c_str());
@@ -65,7 +65,7 @@ tl::expected<HttpsClient::Response, std::string> HttpsClient::Send(const Request
   curl_easy_reset(curl);  // Forgets the pointers, and keeps the connection.
   curl_slist_free_all(headers);
   if (code != CURLE_OK)
-    return tl::unexpected(std::string(reason[0] != '\0' ? reason : curl_easy_strerror(code)));
+    return std::unexpected(std::string(reason[0] != '\0' ? reason : curl_easy_strerror(code)));
   response.status = static_cast<int>(status);
   return response;
 }

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <atomic>
+#include <expected>
 #include <memory>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace server {
@@ -27,7 +27,7 @@ class HttpsClient {
   explicit HttpsClient(std::string authorities_file);
 
   // Fails after 5 s, and for a response of over 4 MiB. One thread at a time may call it.
-  tl::expected<Response, std::string> Send(const Request& request);
+  std::expected<Response, std::string> Send(const Request& request);
   // Makes the running request and all later ones fail within a second. Any thread may call it.
   void Cancel() { is_cancelled_ = true; }
 

@@ -19,17 +19,17 @@ void SocketBatch::RingCloser::operator()(io_uring* ring) const {
   delete ring;
 }
 
-tl::expected<std::unique_ptr<SocketBatch>, std::string> SocketBatch::Open(EventLoop& loop) {
+std::expected<std::unique_ptr<SocketBatch>, std::string> SocketBatch::Open(EventLoop& loop) {
   auto raw = std::make_unique<io_uring>();
   int result = io_uring_queue_init(kSocketsMax, raw.get(),
                                    IORING_SETUP_SUBMIT_ALL | IORING_SETUP_COOP_TASKRUN);
-  if (result < 0) return tl::unexpected(std::strerror(-result));
+  if (result < 0) return std::unexpected(std::strerror(-result));
   Ring ring(raw.release());
 
   // A filter may allow the creation of a ring and forbid its use.
   io_uring_prep_nop(io_uring_get_sqe(ring.get()));
   result = io_uring_submit_and_wait(ring.get(), 1);
-  if (result < 0) return tl::unexpected(std::strerror(-result));
+  if (result < 0) return std::unexpected(std::strerror(-result));
   io_uring_cq_advance(ring.get(), 1);
   return std::unique_ptr<SocketBatch>(new SocketBatch(loop, std::move(ring)));
 }

@@ -10,11 +10,11 @@
 
 #include <array>
 #include <cstddef>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/platform/io/event_loop.h"
@@ -32,7 +32,7 @@ class SocketBatch {
   static constexpr size_t kBufferBytes = 8000;
 
   // Fails if io_uring is forbidden, or older than Linux 5.19.
-  static tl::expected<std::unique_ptr<SocketBatch>, std::string> Open(EventLoop& loop);
+  static std::expected<std::unique_ptr<SocketBatch>, std::string> Open(EventLoop& loop);
   ~SocketBatch();
   SocketBatch(const SocketBatch&) = delete;
   SocketBatch& operator=(const SocketBatch&) = delete;

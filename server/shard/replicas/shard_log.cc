@@ -30,7 +30,7 @@ storage::Status PutAside(storage::Disk& disk, const std::string& directory) {
 
 storage::Result<std::unique_ptr<storage::SharedLog>> ReplaceLog(const ShardLog::Options& options) {
   if (storage::Status status = PutAside(*options.disk, options.log.directory); !status)
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   return storage::SharedLog::Open(*options.disk, options.log, [](uint64_t, uint64_t) {});
 }
 

@@ -25,9 +25,9 @@ storage::Result<std::vector<uint32_t>> OpenReaders(storage::CheckpointStore& sto
       unfit.push_back(partition);  // It is new, or retired.
       continue;
     }
-    if (!reader) return tl::unexpected(reader.error());
+    if (!reader) return std::unexpected(reader.error());
     auto rows = OwnRows::Of(std::move(*reader));
-    if (!rows) return tl::unexpected(rows.error());
+    if (!rows) return std::unexpected(rows.error());
     if (!(*rows)->IsOf(set.map.EpochOf(partition))) unfit.push_back(partition);
     set.readers->push_back(std::move(*rows));
   }
@@ -42,7 +42,7 @@ class CheckpointRounds : public std::enable_shared_from_this<CheckpointRounds> {
 
   void Begin() {
     auto partitions = choose_();
-    if (!partitions) return done_(tl::unexpected(partitions.error()));
+    if (!partitions) return done_(std::unexpected(partitions.error()));
     set_ = {worker_.loop().state().partition_map, std::move(*partitions),
             std::make_shared<CheckpointReaders>()};
     has_repeated_ = false;
@@ -57,17 +57,17 @@ class CheckpointRounds : public std::enable_shared_from_this<CheckpointRounds> {
 
   // The repeated checkpoints are compared with the same map, so other slots may move meanwhile.
   void OnOpened(const storage::Result<std::vector<uint32_t>>& unfit) {
-    if (!unfit) return done_(tl::unexpected(unfit.error().what));
+    if (!unfit) return done_(std::unexpected(unfit.error().what));
     if (unfit->empty()) return done_(set_);
     set_.readers->clear();
     const auto self = shared_from_this();
     if (!std::exchange(has_repeated_, true)) {
       return worker_.CheckpointAgain(*unfit, [self](const std::string& error) {
-        error.empty() ? self->Open() : self->done_(tl::unexpected(error));
+        error.empty() ? self->Open() : self->done_(std::unexpected(error));
       });
     }
     if (++rounds_ == kCheckpointRoundsMax) {
-      return done_(tl::unexpected(
+      return done_(std::unexpected(
           fmt::format("partition {} has not followed a move of slots on this node", unfit->at(0))));
     }
     worker_.loop().After(kCheckpointPauseMs, [self] { self->Begin(); });

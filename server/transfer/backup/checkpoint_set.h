@@ -22,8 +22,8 @@ struct CheckpointSet {
 };
 
 // Returns the partitions that the file needs under this node's present map, or an error.
-using ChoosePartitions = std::function<tl::expected<std::vector<uint32_t>, std::string>()>;
-using OnCheckpointSet = std::function<void(const tl::expected<CheckpointSet, std::string>&)>;
+using ChoosePartitions = std::function<std::expected<std::vector<uint32_t>, std::string>()>;
+using OnCheckpointSet = std::function<void(const std::expected<CheckpointSet, std::string>&)>;
 
 // Call it after all partitions have taken a checkpoint.
 void OpenCheckpointSet(RdbWorker& worker, ChoosePartitions choose, OnCheckpointSet done);

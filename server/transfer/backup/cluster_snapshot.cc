@@ -171,7 +171,7 @@ void ClusterSnapshot::ReleaseLocks() {
 
 void ClusterSnapshot::Fail(const std::string& error) {
   ReleaseLocks();
-  if (done_) std::exchange(done_, nullptr)(tl::unexpected(error));
+  if (done_) std::exchange(done_, nullptr)(std::unexpected(error));
 }
 
 }  // namespace server

@@ -16,7 +16,7 @@ RemoteRows::RemoteRows(const ExportedPart& part, Fetch fetch,
 storage::Result<std::optional<storage::CheckpointRow>> RemoteRows::Next() {
   if (!rows_.empty()) rows_.pop_front();
   while (rows_.empty() && !has_ended_) {
-    if (const storage::Status status = TakeChunk(); !status) return tl::unexpected(status.error());
+    if (const storage::Status status = TakeChunk(); !status) return std::unexpected(status.error());
   }
   if (rows_.empty()) return std::nullopt;
   auto& [row, key, value] = rows_.front();
@@ -44,7 +44,7 @@ void RemoteRows::AskNext() {
 
 storage::Status RemoteRows::TakeChunk() {
   const auto fail = [](std::string why) {
-    return tl::unexpected(storage::Error{storage::Code::kNotFound, std::move(why)});
+    return std::unexpected(storage::Error{storage::Code::kNotFound, std::move(why)});
   };
   if (asked_ == 0) AskNext();
   while (chunk_.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {

@@ -152,20 +152,20 @@ void SnapshotSource::AwaitCheckpoints(const SnapshotPtr& snapshot) {
 
 void SnapshotSource::Open(const SnapshotPtr& snapshot) {
   const auto open = [&store = worker_.store(),
-                     wanted = snapshot->parts]() -> tl::expected<Parts, std::string> {
+                     wanted = snapshot->parts]() -> std::expected<Parts, std::string> {
     Parts parts = wanted;
     for (auto& [partition, part] : parts) {
       auto reader = storage::NewCountedReader(store, partition);
-      if (!reader) return tl::unexpected(reader.error().what);
+      if (!reader) return std::unexpected(reader.error().what);
       auto rows = OwnRows::Of(std::move(*reader));
-      if (!rows) return tl::unexpected(rows.error().what);
+      if (!rows) return std::unexpected(rows.error().what);
       if ((*rows)->info().snapshot.last != part.cut || !(*rows)->IsOf(part.epoch))
-        return tl::unexpected(fmt::format("partition {} has no checkpoint of the cut", partition));
+        return std::unexpected(fmt::format("partition {} has no checkpoint of the cut", partition));
       part.rows = std::make_shared<Rows>(std::move(*rows));
     }
     return parts;
   };
-  worker_.RunSoon(open, [snapshot](tl::expected<Parts, std::string> parts) {
+  worker_.RunSoon(open, [snapshot](std::expected<Parts, std::string> parts) {
     snapshot->stage = Stage::kOpen;
     if (parts) snapshot->parts = std::move(*parts);
     if (!parts) snapshot->error = parts.error();
@@ -194,7 +194,7 @@ void SnapshotSource::ReadAhead(const SnapshotPtr& snapshot, const std::shared_pt
     std::string chunk;
     if (rows->cutter.done()) return chunk;
     const storage::Status status = rows->cutter.Fill(chunk, kChunkBytes);
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     if (rows->cutter.done()) rows->reader.reset();  // Frees its read buffers.
     return chunk;
   };

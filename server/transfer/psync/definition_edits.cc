@@ -22,7 +22,7 @@ DefinitionEdit LibraryEdit(Services& services, std::function<std::string(Library
         }
         LibraryCodes after = before;
         if (std::string error = edit(after); !error.empty())
-          return tl::unexpected(std::move(error));
+          return std::unexpected(std::move(error));
 
         std::vector<DefinitionChange> changes;
         for (const auto& [name, code] : before) {
@@ -35,7 +35,7 @@ DefinitionEdit LibraryEdit(Services& services, std::function<std::string(Library
           if (!library) {
             std::string error = "function library " + name + " cannot be used here: ";
             resp::AppendQuoted(library.error(), error);
-            return tl::unexpected(error + "; remove it in Redis with FUNCTION DELETE");
+            return std::unexpected(error + "; remove it in Redis with FUNCTION DELETE");
           }
           changes.push_back({prefix + name, code});
         }
@@ -69,7 +69,7 @@ DefinitionEdit EditForLoad(Services& services, const RedisData& data) {
     DefinitionSet after = before;
     for (const std::vector<std::string>& command : imported) {
       if (std::string error = ImportDefinition(command, after); !error.empty())
-        return tl::unexpected(std::move(error));
+        return std::unexpected(std::move(error));
     }
     AddDifferences(before, after, *changes);
     return changes;

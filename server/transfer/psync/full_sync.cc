@@ -53,8 +53,8 @@ void FullSync::OpenOwnCheckpoints() {
   worker_.CheckpointForTransfer(lifetime_.Guard([this](const std::string& error) {
     if (!error.empty()) return Fail(error);
     const auto choose =
-        [this, alive = lifetime_.token()]() -> tl::expected<std::vector<uint32_t>, std::string> {
-      if (!alive) return tl::unexpected(std::string("it was cancelled"));
+        [this, alive = lifetime_.token()]() -> std::expected<std::vector<uint32_t>, std::string> {
+      if (!alive) return std::unexpected(std::string("it was cancelled"));
       return OwnersOf(slots_, worker_.loop().state().partition_map);
     };
     OpenCheckpointSet(worker_, choose, lifetime_.Guard(std::bind_front(&FullSync::OnOpened, this)));
@@ -75,7 +75,7 @@ void FullSync::AskLeaders() {
                                                 std::bind_front(&FullSync::OnOpened, this));
 }
 
-void FullSync::OnOpened(const tl::expected<CheckpointSet, std::string>& set) {
+void FullSync::OnOpened(const std::expected<CheckpointSet, std::string>& set) {
   if (!set) return RetryOrFail(set.error());
   assert(set->readers->size() == set->partitions.size());  // The file must lack no partition.
   discovery::SlotSet slots;

@@ -23,7 +23,7 @@ struct SyncFile {
 class FullSync {
  public:
   // It is called in a later event loop iteration, and may destroy this object.
-  using Done = std::function<void(const tl::expected<SyncFile, std::string>& result)>;
+  using Done = std::function<void(const std::expected<SyncFile, std::string>& result)>;
 
   // The file has the slots of `stream`, whose backlog must keep its bytes from now until `done`.
   // Without a stream, the file is a backup of the whole cluster.
@@ -43,11 +43,11 @@ class FullSync {
   bool NeedsLeaders() const;
   void OpenOwnCheckpoints();
   void AskLeaders();
-  void OnOpened(const tl::expected<CheckpointSet, std::string>& set);
+  void OnOpened(const std::expected<CheckpointSet, std::string>& set);
   void Export(const RdbWorker::ReadersPtr& readers);
   void OnExported(uint64_t size);
   void RetryOrFail(const std::string& error);
-  void Fail(const std::string& error) { std::exchange(done_, nullptr)(tl::unexpected(error)); }
+  void Fail(const std::string& error) { std::exchange(done_, nullptr)(std::unexpected(error)); }
   void Soon(std::function<void()> task);
 
   RdbWorker& worker_;

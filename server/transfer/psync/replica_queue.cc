@@ -46,7 +46,7 @@ void ReplicaQueue::Advance(ChangeStream* stream) {
   }
 }
 
-void ReplicaQueue::OnPrepared(const tl::expected<SyncFile, std::string>& file) {
+void ReplicaQueue::OnPrepared(const std::expected<SyncFile, std::string>& file) {
   for (const auto& link : links_) {
     if (link->state() != ReplicaLink::State::kPreparing) continue;
     file ? link->Transfer(*file) : link->Close("no RDB file can be made: " + file.error());

@@ -27,7 +27,7 @@ class ReplicaQueue {
   void Advance(ChangeStream* stream);
 
  private:
-  void OnPrepared(const tl::expected<SyncFile, std::string>& file);
+  void OnPrepared(const std::expected<SyncFile, std::string>& file);
 
   RdbWorker& worker_;
   ExportCalls& calls_;

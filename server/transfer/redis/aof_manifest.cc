@@ -68,8 +68,8 @@ class ManifestFiles {
   uint64_t sequence_ = 0;
 };
 
-tl::unexpected<storage::Error> BadManifest(const std::string& what) {
-  return tl::unexpected(storage::Error{
+std::unexpected<storage::Error> BadManifest(const std::string& what) {
+  return std::unexpected(storage::Error{
       storage::Code::kCorrupt, what + "; correct the manifest, or restore it from a backup"});
 }
 

@@ -98,7 +98,7 @@ storage::Status AofReplay::Replay(FileInput& input, bool is_last) {
     if (!options_.spill) continue;
     if (storage::Status status = options_.spill(*data_.keyspace); !status) return status;
   }
-  if (input.error()) return tl::unexpected(*input.error());
+  if (input.error()) return std::unexpected(*input.error());
   if (input.reader().lacks_memory()) return NoMemoryToLoad(command.offset, "a command");
   if (!input.reader().ok() && !input.truncated())
     return DropCorruptTail(command.offset, input.size() - command.offset, is_last);

@@ -14,23 +14,23 @@ std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max) {
   return quoted;
 }
 
-tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
-                                           const std::string& what) {
-  return tl::unexpected(storage::Error{code, "offset " + std::to_string(offset) + ": " + what});
+std::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
+                                            const std::string& what) {
+  return std::unexpected(storage::Error{code, "offset " + std::to_string(offset) + ": " + what});
 }
 
-tl::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part) {
+std::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part) {
   return LoadErrorAt(storage::Code::kNoMemory, offset,
                      "the data does not fit into memory, which ran out at " + part +
                          "; give the server more memory, or raise maxmemory-process");
 }
 
-tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what) {
+std::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what) {
   return LoadErrorAt(storage::Code::kCorrupt, offset,
                      what + "; restore the file from a backup, or save it again");
 }
 
-tl::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what) {
+std::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what) {
   return LoadErrorAt(storage::Code::kCorrupt, offset,
                      what +
                          "; restore the file from a backup. If Redis loads it, delete or rebuild "

@@ -12,12 +12,12 @@ namespace server {
 // Quotes, escapes and shortens untrusted bytes, so that they stay one part of one log line.
 std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max = 80);
 
-tl::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
-                                           const std::string& what);
+std::unexpected<storage::Error> LoadErrorAt(storage::Code code, uint64_t offset,
+                                            const std::string& what);
 // These add the way out.
-tl::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part);
-tl::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what);
-tl::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what);
+std::unexpected<storage::Error> NoMemoryToLoad(uint64_t offset, const std::string& part);
+std::unexpected<storage::Error> DamagedRdb(uint64_t offset, const std::string& what);
+std::unexpected<storage::Error> DamagedValue(uint64_t offset, const std::string& what);
 
 std::string DescribeKey(std::string_view key, int database);
 

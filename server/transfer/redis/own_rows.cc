@@ -11,14 +11,14 @@ storage::Result<std::unique_ptr<OwnRows>> OwnRows::Of(
   const uint64_t seed = checkpoint->info().hash_seed;
   const auto value = checkpoint->Find(storage::kLedgerDatabase,
                                       storage::KeyHash(kSlotRecordKey, seed), kSlotRecordKey);
-  if (!value) return tl::unexpected(value.error());
+  if (!value) return std::unexpected(value.error());
   const std::optional<std::string>& bytes = *value;
   if (!bytes) return std::make_unique<OwnRows>(std::move(checkpoint), SlotRecord());
   const auto item = storage::DecodeValue(kSlotRecordKey, *bytes, seed);
-  if (!item) return tl::unexpected(item.error());
+  if (!item) return std::unexpected(item.error());
   std::optional<SlotRecord> record = base::DecodeFields<SlotRecord>((*item)->string());
   if (!record) {
-    return tl::unexpected(
+    return std::unexpected(
         storage::Error{storage::Code::kCorrupt, "a checkpoint's record of slots does not parse"});
   }
   return std::make_unique<OwnRows>(std::move(checkpoint), std::move(*record));

@@ -164,10 +164,11 @@ class RdbExport {
   storage::Status Add(storage::CheckpointReader& checkpoint) {
     while (output_.ok()) {
       const auto next = checkpoint.Next();
-      if (!next) return tl::unexpected(next.error());
+      if (!next) return std::unexpected(next.error());
       const std::optional<storage::CheckpointRow>& row = *next;
       if (transcoder_ && (!row || row->offset == 0))
-        return tl::unexpected(storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
+        return std::unexpected(
+            storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
       if (!row) return {};
       if (row->database == storage::kLedgerDatabase) continue;
       if (row->is_whole() && storage::IsReference(row->value)) {
@@ -183,7 +184,7 @@ class RdbExport {
       }
       output_.Drain();
     }
-    return tl::unexpected(output_.error());
+    return std::unexpected(output_.error());
   }
 
   storage::Status Finish() {
@@ -204,7 +205,7 @@ class RdbExport {
  private:
   storage::Status AddSmall(const storage::CheckpointRow& row, uint64_t seed) {
     const auto item = storage::DecodeValue(row.key, row.value, seed);
-    if (!item) return tl::unexpected(item.error());
+    if (!item) return std::unexpected(item.error());
     if (!(*item)->hidden()) AppendKey(row.database, **item);
     return {};
   }
@@ -220,7 +221,7 @@ class RdbExport {
     }
     if (!added || row.continues) return added;
     const auto type = std::exchange(transcoder_, nullptr)->Finish();
-    if (!type) return tl::unexpected(type.error());
+    if (!type) return std::unexpected(type.error());
     output_.FillIn(type_at_, std::string(1, static_cast<char>(*type)));
     version_ = std::max(version_, storage::rdb::VersionFor(*type));
     return {};
@@ -378,10 +379,10 @@ storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportO
   RdbExport rdb(options, file, progress);
   for (std::unique_ptr<storage::CheckpointReader>& checkpoint : checkpoints) {
     const storage::Status status = rdb.Add(*checkpoint);
-    if (!status) return tl::unexpected(status.error());
+    if (!status) return std::unexpected(status.error());
     checkpoint.reset();  // Frees its read buffers.
   }
-  if (const storage::Status status = rdb.Finish(); !status) return tl::unexpected(status.error());
+  if (const storage::Status status = rdb.Finish(); !status) return std::unexpected(status.error());
   return rdb.size();
 }
 

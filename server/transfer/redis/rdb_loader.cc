@@ -41,7 +41,7 @@ storage::Status RdbLoader::ReadRecords() {
   using Record = RdbWalker::Record;
   while (true) {
     const storage::Result<Record> record = walker_.Next();
-    if (!record) return tl::unexpected(record.error());
+    if (!record) return std::unexpected(record.error());
     if (*record == Record::kEnd) return {};
     if (*record == Record::kAux) {
       LoadAux(walker_.aux_name(), walker_.text());
@@ -66,7 +66,7 @@ storage::Status RdbLoader::LoadKey() {
     return inserter_.AddEncoded(info, key.name, *value);
   }
   storage::Result<storage::ItemPtr> item = walker_.TakeItem();
-  if (!item) return tl::unexpected(item.error());
+  if (!item) return std::unexpected(item.error());
   return inserter_.AddDecoded(info, std::move(*item));
 }
 

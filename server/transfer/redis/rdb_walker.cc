@@ -49,7 +49,7 @@ RdbWalker::RdbWalker(FileInput& input, const LoadOptions& options,
 // Future versions are accepted, because they still write most of today's types.
 storage::Status RdbWalker::ReadHeader() {
   const std::string head = input_.Peek();
-  if (input_.error()) return tl::unexpected(*input_.error());
+  if (input_.error()) return std::unexpected(*input_.error());
   if (HasRdbMagic(head)) {
     const std::string_view header = in_.TakeBytes(kRdbHeaderBytes);
     if (!in_.ok()) return Damaged("the header");
@@ -84,10 +84,10 @@ storage::Result<RdbWalker::Record> RdbWalker::Next() {
       text_ = in_.TakeStringView();
       record = Record::kFunction;
     } else if (opcode == RdbOpcode::kEnd) {
-      if (storage::Status status = ReadChecksum(); !status) return tl::unexpected(status.error());
+      if (storage::Status status = ReadChecksum(); !status) return std::unexpected(status.error());
       record = Record::kEnd;
     } else if (storage::Status status = ReadOtherRecord(first_byte); !status) {
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
     }
     if (!in_.ok()) return Damaged(DescribeRecord());
     if (record) return *record;
@@ -187,10 +187,10 @@ storage::Result<storage::ItemPtr> RdbWalker::TakeItem() {
     const std::string unknown = in_.ok() ? storage::rdb::UnknownModuleType(id) : "";
     if (!unknown.empty()) {
       SkipModuleData(in_);
-      return tl::unexpected(RefuseModuleKey(unknown));
+      return std::unexpected(RefuseModuleKey(unknown));
     }
     storage::ItemPtr item = storage::rdb::DecodeModuleItem(id, key_.name, in_, decoding_);
-    if (!item) return tl::unexpected(RefuseKey(""));
+    if (!item) return std::unexpected(RefuseKey(""));
     return item;
   }
   const std::string type(1, static_cast<char>(key_.type));
@@ -198,7 +198,7 @@ storage::Result<storage::ItemPtr> RdbWalker::TakeItem() {
       uses_template()
           ? templates_.TakeHash(static_cast<uint8_t>(key_.type), key_.name, in_, decoding_)
           : storage::rdb::DecodeItemOfType(key_.type, key_.name, in_, decoding_);
-  if (!item) return tl::unexpected(RefuseKey(storage::rdb::UnknownType(type, decoding_.version)));
+  if (!item) return std::unexpected(RefuseKey(storage::rdb::UnknownType(type, decoding_.version)));
   return item;
 }
 
@@ -285,16 +285,16 @@ storage::Error RdbWalker::RefuseKey(const std::string& unknown) {
   const std::string key = DescribeKey(key_.name, key_.database);
   if (unknown.empty() || uses_template()) {
     if (input_.error() || input_.truncated() || in_.lacks_memory())
-      return Damaged("the value of " + key).value();
+      return Damaged("the value of " + key).error();
     return DamagedValue(record_offset_,
                         "the value of " + key + " is damaged, or has a string of more than 2 GB")
-        .value();
+        .error();
   }
   return LoadErrorAt(storage::Code::kInvalid, record_offset_,
                      key + " has the unsupported type " + unknown +
                          "; delete or convert such keys in Redis and save again, or restore a "
                          "backup if the file is damaged")
-      .value();
+      .error();
 }
 
 storage::Error RdbWalker::RefuseModuleKey(const std::string& unknown) {
@@ -324,7 +324,7 @@ std::string RdbWalker::ListUnsupported(std::string unknown) {
     if (key_.type == storage::rdb::ValueType::kModule) {
       unknown = SkipModuleValue();
     } else if (!TakeEncodedValue()) {
-      if (const auto item = TakeItem(); !item) record = tl::unexpected(item.error());
+      if (const auto item = TakeItem(); !item) record = std::unexpected(item.error());
     }
   }
   std::string list;
@@ -341,8 +341,8 @@ std::string RdbWalker::ListUnsupported(std::string unknown) {
          "loomcache-copy-from-redis";
 }
 
-tl::unexpected<storage::Error> RdbWalker::Damaged(const std::string& part) const {
-  if (input_.error()) return tl::unexpected(*input_.error());
+std::unexpected<storage::Error> RdbWalker::Damaged(const std::string& part) const {
+  if (input_.error()) return std::unexpected(*input_.error());
   if (in_.lacks_memory()) return NoMemoryToLoad(record_offset_, part);
   const std::string what = input_.truncated()
                                ? "the file is truncated or damaged: it ends after " +

@@ -73,7 +73,7 @@ class RdbWalker {
 
   storage::Error RefuseKey(const std::string& unknown);  // Empty: the type is known.
   std::string ListUnsupported(std::string unknown);
-  tl::unexpected<storage::Error> Damaged(const std::string& part) const;
+  std::unexpected<storage::Error> Damaged(const std::string& part) const;
   std::string DescribeRecord() const;
 
   FileInput& input_;

@@ -68,7 +68,7 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
   PatientBudget memory(options.memory);
   FileInput input(*file.file, progress);
   const std::string head = input.Peek();
-  if (input.error()) return tl::unexpected(*input.error());
+  if (input.error()) return std::unexpected(*input.error());
   if (BeginsWithCommands(head) || (head.empty() && file.is_aof)) {
     return ReplayCommands(input, is_last, options, progress, data);
   }
@@ -82,7 +82,7 @@ storage::Status LoadRedisFile(RedisFile& file, bool is_last, const LoadOptions& 
   RdbLoader loader(input, memory, rdb_options, progress, data);
   if (storage::Status status = loader.Load(); !status) return status;
   file.is_aof = file.is_aof || loader.is_aof_base() || BeginsWithCommands(input.Peek());
-  if (input.error()) return tl::unexpected(*input.error());
+  if (input.error()) return std::unexpected(*input.error());
   if (!file.is_aof) {
     WarnOfTrailingBytes(input, data);
     return {};
@@ -103,7 +103,7 @@ storage::Result<RedisData> LoadRdb(const storage::File& file, const LoadOptions&
   FileInput input(file, progress);
   progress.total_bytes = input.size();
   RdbLoader loader(input, memory, options, progress, data);
-  if (storage::Status status = loader.Load(); !status) return tl::unexpected(status.error());
+  if (storage::Status status = loader.Load(); !status) return std::unexpected(status.error());
   if (loader.is_aof_base()) DeleteExpiredKeys(options, data);
   data.indexes.AddWarnings(data.warnings);
   WarnOfTrailingBytes(input, data);
@@ -114,7 +114,7 @@ storage::Result<RedisData> LoadRdb(const storage::File& file, const LoadOptions&
 storage::Result<RedisData> LoadRedisData(const std::string& path, const LoadOptions& options,
                                          LoadProgress& progress) {
   storage::Result<std::vector<RedisFile>> files = OpenRedisFiles(path);
-  if (!files) return tl::unexpected(files.error());
+  if (!files) return std::unexpected(files.error());
   uint64_t total_bytes = 0;
   for (const RedisFile& each : *files) total_bytes += each.file->Size().value_or(0);
   progress.total_bytes = total_bytes;
@@ -123,7 +123,7 @@ storage::Result<RedisData> LoadRedisData(const std::string& path, const LoadOpti
     const storage::Status status =
         LoadRedisFile(each, &each == &files->back(), options, progress, data);
     if (status) continue;
-    return tl::unexpected(
+    return std::unexpected(
         storage::Error{status.error().code, each.name + ": " + status.error().what});
   }
   data.indexes.AddWarnings(data.warnings);

@@ -13,9 +13,9 @@ namespace {
 constexpr std::string_view kManifestSuffix = ".manifest";
 constexpr size_t kManifestBytesMax = 1 << 20;
 
-tl::unexpected<storage::Error> BadRedisPath(const std::string& name, const std::string& what,
-                                            storage::Code code = storage::Code::kInvalid) {
-  return tl::unexpected(storage::Error{code, name + ": " + what});
+std::unexpected<storage::Error> BadRedisPath(const std::string& name, const std::string& what,
+                                             storage::Code code = storage::Code::kInvalid) {
+  return std::unexpected(storage::Error{code, name + ": " + what});
 }
 
 storage::Result<RedisFile> OpenRedisFile(const std::string& path, const std::string& name) {
@@ -29,21 +29,21 @@ storage::Result<RedisFile> OpenRedisFile(const std::string& path, const std::str
   if (facts->kind != storage::PathFacts::Kind::kRegular)
     return BadRedisPath(name, "it is not a regular file; copy the data into one");
   auto file = storage::SystemDisk().Open(path);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   return RedisFile{.name = name, .file = std::move(*file)};
 }
 
 storage::Result<std::string> ReadFileStart(const storage::File& file, size_t size) {
   std::string text(size, '\0');
   const storage::Result<size_t> read = file.ReadAt(0, text.data(), size);
-  if (!read) return tl::unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   text.resize(*read);
   return text;
 }
 
 storage::Result<std::string> FindManifest(const std::string& directory) {
   auto names = storage::SystemDisk().List(directory);
-  if (!names) return tl::unexpected(names.error());
+  if (!names) return std::unexpected(names.error());
   // Redis writes a new manifest under a temporary name, which a crash can leave behind.
   std::erase_if(*names, [](const std::string& name) {
     return !name.ends_with(kManifestSuffix) || name.starts_with("temp-") || name.starts_with('.');
@@ -55,7 +55,7 @@ storage::Result<std::string> FindManifest(const std::string& directory) {
 
 storage::Result<std::vector<RedisFile>> OpenListedFiles(const RedisFile& manifest) {
   const auto text = ReadFileStart(*manifest.file, kManifestBytesMax + 1);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   if (text->size() > kManifestBytesMax)
     return BadRedisPath(manifest.name, DescribeWrongFile(*text, "a manifest"));
   const auto names = ParseAofManifest(*text);
@@ -64,7 +64,7 @@ storage::Result<std::vector<RedisFile>> OpenListedFiles(const RedisFile& manifes
   for (const std::string& name : *names) {
     auto file = OpenRedisFile(std::filesystem::path(manifest.name).replace_filename(name),
                               manifest.name + ": file " + QuotedExcerpt(name));
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     file->is_aof = true;
     files.push_back(std::move(*file));
   }
@@ -77,11 +77,11 @@ storage::Result<std::vector<RedisFile>> OpenRedisFiles(const std::string& path) 
   const auto facts = storage::SystemDisk().Describe(path);  // OpenRedisFile reports an error.
   const storage::Result<std::string> found =
       facts && facts->kind == storage::PathFacts::Kind::kDirectory ? FindManifest(path) : path;
-  if (!found) return tl::unexpected(found.error());
+  if (!found) return std::unexpected(found.error());
   auto file = OpenRedisFile(*found, *found);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   const auto head = ReadFileStart(*file->file, 5);
-  if (!head) return tl::unexpected(head.error());
+  if (!head) return std::unexpected(head.error());
   if (found->ends_with(kManifestSuffix) || *head == "file ") return OpenListedFiles(*file);
   // An append-only file may be empty, but an empty RDB file has lost its data.
   file->is_aof = head->empty() && found->ends_with(".aof");

@@ -161,7 +161,7 @@ Status PlacingWriter::PutBlocks(const CheckpointRow& row) {
       .length = static_cast<uint32_t>(huge->type == Type::kString ? bytes : elements),
       .location = huge->blocks.Finish(unwritten_)};
   if (huge->blocks.record_bytes() > reference.location.bytes_max())
-    return tl::unexpected(Error{Code::kInvalid, "a value is too large for its file"});
+    return std::unexpected(Error{Code::kInvalid, "a value is too large for its file"});
   reference.location.set_value_bytes(DecodedBytes(huge->type, bytes, elements));
   plan_.has_newer_rows = true;
   return PutPlaced(row, reference, /*from=*/{});
@@ -169,12 +169,12 @@ Status PlacingWriter::PutBlocks(const CheckpointRow& row) {
 
 Status PlacingWriter::PutReference(const CheckpointRow& row) {
   const std::optional<ValueReference> reference = ValueReference::Decode(row.value);
-  if (!reference || !row.is_whole()) return tl::unexpected(MalformedValue());
+  if (!reference || !row.is_whole()) return std::unexpected(MalformedValue());
   const Location& from = reference->location;
   if (!row.value.starts_with(kReferenceMark)) plan_.has_newer_rows = true;
   if (from.is_lost()) return rows_->Put(row);
   const auto file = plan_.files.find(from.file);
-  if (file == plan_.files.end()) return tl::unexpected(MalformedValue());
+  if (file == plan_.files.end()) return std::unexpected(MalformedValue());
   if (!plan_.emptied.contains(from.file)) return rows_->Put(row);
   if (from.is_unreadable) return Keep(row, from.file);
   if (Status status = OpenFile(); !status) return status;
@@ -217,7 +217,7 @@ Status PlacingWriter::OpenFile() {
   if (file_.output && file_.shared->size() + unwritten_.size() < file_bytes_max_) return {};
   if (Status status = Sync(); !status) return status;
   Result<TieredStore::NewFile> file = store_.CreateFile(partition_);
-  if (!file) return tl::unexpected(file.error());
+  if (!file) return std::unexpected(file.error());
   file_ = std::move(*file);
   file_bytes_max_ = NextFileBytesMax(*store_.disk());
   plan_.files.emplace(file_.shared->number(), file_.shared);

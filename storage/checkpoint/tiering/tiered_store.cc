@@ -26,7 +26,7 @@ class ResolvingReader final : public CheckpointReader {
     if (!row || !*row || (*row)->offset != 0 || !IsReference((*row)->value)) return row;
     piece_ = **row;
     if (Status status = Resolve(std::exchange(piece_.value, {})); !status)
-      return tl::unexpected(status.error());
+      return std::unexpected(status.error());
     return NextPiece();
   }
 
@@ -39,13 +39,13 @@ class ResolvingReader final : public CheckpointReader {
  private:
   Status Resolve(std::string_view row) {
     std::optional<ValueReference> reference = ValueReference::Decode(row);
-    if (!reference) return tl::unexpected(MalformedValue());
+    if (!reference) return std::unexpected(MalformedValue());
     const Location location = reference->location;
     value_ = reference->head;
     passed_bytes_ = 0;
     if (!location.is_lost()) {
       const auto file = files_.find(location.file);
-      if (file == files_.end()) return tl::unexpected(MalformedValue());
+      if (file == files_.end()) return std::unexpected(MalformedValue());
       Status read = location.has_blocks ? BeginBlocks(*file->second, location)
                                         : ReadRecord(*file->second, location);
       if (read || !IsDiskFault(read.error())) return read;
@@ -61,9 +61,9 @@ class ResolvingReader final : public CheckpointReader {
 
   Status ReadRecord(ValueFile& file, const Location& location) {
     const Result<std::string_view> record = cursor_.RecordAt(file, location);
-    if (!record) return tl::unexpected(record.error());
+    if (!record) return std::unexpected(record.error());
     const Result<std::string> bare = file.Unpack(*record, location);
-    if (!bare) return tl::unexpected(bare.error());
+    if (!bare) return std::unexpected(bare.error());
     piece_.size = value_.append(*bare, 1).size();
     return {};
   }
@@ -78,7 +78,7 @@ class ResolvingReader final : public CheckpointReader {
     if (!checked) return checked;
     blocks_ = std::make_unique<BlockReader>(file, location);
     const Result<std::string> first = blocks_->Next();
-    if (!first) return tl::unexpected(first.error());
+    if (!first) return std::unexpected(first.error());
     value_.append(*first, 1);
     return {};
   }
@@ -86,7 +86,7 @@ class ResolvingReader final : public CheckpointReader {
   Result<std::optional<CheckpointRow>> NextPiece() {
     if (passed_bytes_ == value_.size()) {
       Result<std::string> next = blocks_->Next();
-      if (!next) return tl::unexpected(next.error());
+      if (!next) return std::unexpected(next.error());
       value_ = std::move(*next);
       passed_bytes_ = 0;
     }
@@ -128,7 +128,7 @@ Result<std::unique_ptr<TieredStore>> TieredStore::Open(std::unique_ptr<Checkpoin
                                                        Disk& disk, const std::string& directory,
                                                        bool may_write) {
   std::unique_ptr<TieredStore> store(new TieredStore(std::move(rows), disk, directory + "/values"));
-  if (Status status = store->FindFiles(); !status) return tl::unexpected(status.error());
+  if (Status status = store->FindFiles(); !status) return std::unexpected(status.error());
   if (may_write) store->RemoveUnusedFiles();
   return store;
 }
@@ -140,7 +140,7 @@ Status TieredStore::FindFiles() {
     last_number_ = std::max(last_number_.load(), number);
   };
   const Result<std::vector<std::string>> names = disk_->disk.List(directory_);
-  if (!names && names.error().code != Code::kNotFound) return tl::unexpected(names.error());
+  if (!names && names.error().code != Code::kNotFound) return std::unexpected(names.error());
   std::map<PartitionId, std::vector<uint32_t>> present;
   for (const std::string& name : names.value_or(std::vector<std::string>())) {
     const auto id = ParseFileName(name);
@@ -148,9 +148,9 @@ Status TieredStore::FindFiles() {
     const auto [partition, number] = *id;
     const std::string path = directory_ + "/" + name;
     const Result<std::unique_ptr<File>> file = disk_->disk.Open(path);
-    if (!file) return tl::unexpected(file.error());
+    if (!file) return std::unexpected(file.error());
     const Result<uint64_t> size = (*file)->Size();
-    if (!size) return tl::unexpected(size.error());
+    if (!size) return std::unexpected(size.error());
     add(partition, number, *size);
     present[partition].push_back(number);
   }
@@ -178,7 +178,7 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewWriter(PartitionId par
   TierPlan plan;
   if (kind == Kind::kIncremental) {
     const auto base = NewReader(partition, plan.files);
-    if (!base && base.error().code != Code::kNotFound) return tl::unexpected(base.error());
+    if (!base && base.error().code != Code::kNotFound) return std::unexpected(base.error());
     plan.has_newer_rows = base && (*base)->info().has_newer_rows;
   }
   return NewUnmarkedWriter(partition, kind, std::move(plan));
@@ -191,7 +191,7 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewSnapshotWriter(Partiti
 Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewUnmarkedWriter(PartitionId partition,
                                                                          Kind kind, TierPlan plan) {
   Result<std::unique_ptr<PlacingWriter>> writer = NewWriter(partition, kind, std::move(plan));
-  if (!writer) return tl::unexpected(writer.error());
+  if (!writer) return std::unexpected(writer.error());
   (*writer)->captured_ = false;
   return std::move(*writer);
 }
@@ -199,7 +199,7 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewUnmarkedWriter(Partiti
 Result<std::unique_ptr<PlacingWriter>> TieredStore::NewWriter(PartitionId partition, Kind kind,
                                                               TierPlan plan) {
   Result<std::unique_ptr<CheckpointWriter>> rows = rows_->NewWriter(partition, kind);
-  if (!rows) return tl::unexpected(rows.error());
+  if (!rows) return std::unexpected(rows.error());
   return std::make_unique<PlacingWriter>(*this, partition, std::move(*rows), std::move(plan));
 }
 
@@ -218,7 +218,7 @@ Result<std::unique_ptr<CheckpointReader>> TieredStore::NewReader(PartitionId par
   for (const uint32_t number : (*rows)->info().value_files) {
     const auto found = files_.find(number);
     if (found == files_.end() || found->second.partition != partition) {
-      return tl::unexpected(
+      return std::unexpected(
           Error{Code::kCorrupt, PathOf(directory_, partition, number) + " is missing"});
     }
     files.emplace(number, found->second.file);
@@ -229,11 +229,11 @@ Result<std::unique_ptr<CheckpointReader>> TieredStore::NewReader(PartitionId par
 Result<TieredStore::NewFile> TieredStore::CreateFile(PartitionId partition) {
   Disk& disk = disk_->disk;
   if (Status status = disk.MakeDirectory(directory_); !status)
-    return tl::unexpected(status.error());
+    return std::unexpected(status.error());
   const uint32_t number = ++last_number_;
   const std::string path = PathOf(directory_, partition, number);
   Result<std::unique_ptr<File>> output = disk.CreateUnwritten(path, 0);
-  if (!output) return tl::unexpected(output.error());
+  if (!output) return std::unexpected(output.error());
   NewFile file{std::make_shared<ValueFile>(disk_, path, number, 0), std::move(*output)};
   const std::lock_guard lock(mutex_);
   files_[number] = {partition, file.shared};

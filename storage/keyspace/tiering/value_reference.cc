@@ -82,12 +82,12 @@ std::string EncodeAsLost(const ItemHead& cold) {
 Result<ItemPtr> DecodeRow(std::string_view key, std::string_view row, uint64_t hash_seed) {
   if (!IsReference(row)) return DecodeValue(key, row, hash_seed);
   std::optional<ValueReference> reference = ValueReference::Decode(row);
-  if (!reference || key.size() > UINT32_MAX) return tl::unexpected(MalformedValue());
+  if (!reference || key.size() > UINT32_MAX) return std::unexpected(MalformedValue());
   const ValuePrefix prefix = *TakeValuePrefix(reference->head);
   const bool is_family = prefix.type == Type::kFamily;
   const FamilyType* family = is_family ? FindFamilyType(reference->family_name) : nullptr;
   if (prefix.type == Type::kStream || (is_family && family == nullptr))
-    return tl::unexpected(MalformedValue());
+    return std::unexpected(MalformedValue());
   Item* item = ItemFactory::NewCold(key, {.type = prefix.type,
                                           .family = family,
                                           .length = reference->length,

@@ -17,8 +17,8 @@ uint64_t ReadIdOf(const ItemHead& item) { return item.location().id(); }
 // Every head is that of an Item, whose value only this class fills and drops.
 Item* WholeItem(const ItemHead& head) { return static_cast<Item*>(const_cast<ItemHead*>(&head)); }
 
-tl::unexpected<Error> NoMemoryForValue() {
-  return tl::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
+std::unexpected<Error> NoMemoryForValue() {
+  return std::unexpected(Error{Code::kNoMemory, "there is no memory for a value"});
 }
 
 // Decodes a value in blocks, so that the event loop need not, and no second copy exists.
@@ -30,7 +30,7 @@ class BuildingSink : public ValueSink {
   Status Add(std::string_view piece) override { return builder_.Add(piece); }
   Status Finish() override {
     Result<ItemPtr> built = builder_.Finish({});
-    if (!built) return tl::unexpected(built.error());
+    if (!built) return std::unexpected(built.error());
     built_ = std::move(*built);
     return {};
   }
@@ -51,7 +51,7 @@ class UsingSink final : public BuildingSink {
 
   Status Finish() override {
     const ItemPtr copy = std::move(copy_);
-    if (!BuildingSink::Finish() || !MoveInto(copy.get())) return tl::unexpected(MalformedValue());
+    if (!BuildingSink::Finish() || !MoveInto(copy.get())) return std::unexpected(MalformedValue());
     use_(*copy);
     return {};
   }
@@ -110,7 +110,7 @@ std::shared_ptr<ValueRead> ValueTier::NewRead(const ItemHead& item) const {
   auto read = std::make_shared<ValueRead>();
   read->location = item.location();
   if (read->location.is_lost()) {
-    read->value = tl::unexpected(Error{Code::kCorrupt, "no file has its present value"});
+    read->value = std::unexpected(Error{Code::kCorrupt, "no file has its present value"});
     read->has_arrived = true;
     return read;
   }
@@ -179,12 +179,12 @@ bool ValueTier::Fill(Item* item, const ValueRead& read) {
   return static_cast<BuildingSink&>(*read.sink).MoveInto(item);
 }
 
-tl::unexpected<Error> ValueTier::FailLoad(const ItemHead& item, const ValueRead& read) {
+std::unexpected<Error> ValueTier::FailLoad(const ItemHead& item, const ValueRead& read) {
   Error error = read.value ? MalformedValue() : read.value.error();
-  if (!IsDiskFault(error)) return tl::unexpected(error);
+  if (!IsDiskFault(error)) return std::unexpected(error);
   ++failed_loads_;
   if (item.lacks_value()) error.code = Code::kCorrupt;  // The error has lasted.
-  return tl::unexpected(error);
+  return std::unexpected(error);
 }
 
 Status ValueTier::Expand(int database, ItemHead& item, const LoadBudget& memory) {
@@ -415,7 +415,7 @@ void ValueTier::Settle(const KeyName& key, bool is_hopeless) {
   const auto suspect = suspects_.extract(key);
   assert(suspect);
   if (is_hopeless)
-    suspect.mapped()->value = tl::unexpected(Error{Code::kCorrupt, "no replica has the value"});
+    suspect.mapped()->value = std::unexpected(Error{Code::kCorrupt, "no replica has the value"});
   suspect.mapped()->has_arrived = true;
 }
 

@@ -164,7 +164,7 @@ class ValueTier {
   bool MayLoad(size_t bytes, const LoadBudget& memory);
   Status Expand(int database, ItemHead& item, const LoadBudget& memory);
   bool Fill(Item* item, const ValueRead& read);
-  tl::unexpected<Error> FailLoad(const ItemHead& item, const ValueRead& read);
+  std::unexpected<Error> FailLoad(const ItemHead& item, const ValueRead& read);
   std::vector<FileUse> ReadableFiles() const;
   uint64_t RecordBytesIn(uint32_t file) const;
 

@@ -64,7 +64,7 @@ class Balancer(case.Case):
 
     def test_glide_writes_through_a_failover(self) -> None:
         if not has_node_libraries():
-            self.skipTest("Node.js 20 with npm is not installed")
+            self.skipTest("Node.js 26 with npm is not installed")
         fleet = self.start(*ELECTING)
         port = self.balance()
         glide = self.enterContext(subprocess.Popen(["node", "counting_client.mjs", str(port)], cwd=FOLDER, text=True,

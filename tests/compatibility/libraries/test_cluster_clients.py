@@ -17,7 +17,7 @@ Program = subprocess.Popen[str]
 class ClusterClients(case.Case):
     def start(self, *serves: str, view: str = "redis-cluster") -> None:
         if not has_node_libraries():
-            self.skipTest("Node.js 20 with npm is not installed")
+            self.skipTest("Node.js 26 with npm is not installed")
         self.fleet = self.deploy(*ELECTING, "--cluster-election-wait", "20000", view=view, partitions=6, serves=serves,
                                  until="created")
         for number, node in enumerate(self.fleet.servers):

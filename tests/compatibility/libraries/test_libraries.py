@@ -41,8 +41,7 @@ def has_redisvl() -> bool:
 
 
 def has_recent_node() -> bool:
-    """LangChain does not support Debian 12's Node.js 18."""
-    return bool(shutil.which("npm")) and int(subprocess.check_output(["node", "--version"])[1:].split(b".")[0]) >= 20
+    return bool(shutil.which("npm")) and int(subprocess.check_output(["node", "--version"])[1:].split(b".")[0]) >= 26
 
 
 def install() -> None:
@@ -68,7 +67,7 @@ class Libraries(unittest.TestCase):
                 if name == "redisvl" and not has_redisvl():
                     self.skipTest("micromamba is not installed")
                 if name != "redisvl" and not has_node_libraries():
-                    self.skipTest("Node.js 20 with npm is not installed")
+                    self.skipTest("Node.js 26 with npm is not installed")
                 self.programs[name] = self.enterClassContext(
                     subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
                 self.addClassCleanup(self.programs[name].kill)

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,6 +13,7 @@ from typing import BinaryIO
 
 # Debian 12, Debian 13 and Ubuntu 24.04: the debootstrap script, and the components that have our dependencies.
 SUITES = {"bookworm": ("sid", "main"), "trixie": ("sid", "main"), "noble": ("gutsy", "main,universe")}
+PATH = "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 # Runs in new mount and process namespaces, so that no mount and no process outlives the command. pivot_root rather
 # than chroot: tests create namespaces of their own, which the kernel restricts in a chroot. The shell stays
@@ -48,6 +50,20 @@ def find_mirror(suite: str, named: list[str]) -> str | None:
     return None
 
 
+def micromamba() -> Path:
+    return Path(shutil.which("micromamba") or sys.exit("a fresh root gets its compiler through micromamba: install it"))
+
+
+def install_toolchain(root: Path, repository: Path) -> None:
+    """The root reaches conda-forge in the same way as this machine."""
+    for program in micromamba(), repository / "tools/toolchain":
+        shutil.copy(program, root / "usr/local/bin")
+    for name in "etc/hosts", "etc/ssl/certs/ca-certificates.crt":
+        shutil.copy(Path("/", name), root / name)
+    subprocess.run(["unshare", "--mount", "--root", root, "--mount-proc", "--pid", "--fork", "/usr/local/bin/toolchain"],
+                   env={**os.environ, "PATH": PATH}, check=True)
+
+
 class Root:
     """Commands run in `checkout` and write to `log`. `pristine` is a copy of the root in which nothing has run."""
 
@@ -67,12 +83,14 @@ class Root:
         (self.pristine / "etc/apt/apt.conf.d/90host").write_text("".join(options))
         self._run_outside("cp", "--archive", self.pristine, self.path)
         self._run_outside("git", "clone", "--quiet", repository.as_uri(), self.checkout)
+        self.run("tools/setup", "--build")
+        install_toolchain(self.path, repository)
 
     @contextlib.contextmanager
     def start(self, *command: str) -> Iterator[subprocess.Popen]:
         """Leaving the context ends the command and all that it started."""
         environment = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
-        environment.update(PATH="/usr/sbin:/usr/bin:/sbin:/bin", HOME="/root", LANG="C.UTF-8")
+        environment.update(PATH=PATH, HOME="/root", LANG="C.UTF-8")
         if authorities := os.environ.get("NODE_EXTRA_CA_CERTS"):  # npm trusts the same proxy as on this machine.
             shutil.copy(authorities, self.path / "etc/host-authorities.crt")
             environment["NODE_EXTRA_CA_CERTS"] = "/etc/host-authorities.crt"

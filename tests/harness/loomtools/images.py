@@ -8,13 +8,14 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .distribution import find_mirror
+from .distribution import find_mirror, install_toolchain, micromamba
 
 ROOT = Path(__file__).resolve().parents[3]
 WORK = ROOT / "build/image"
 STORE = ["--root", str(WORK / "storage"), "--runroot", str(WORK / "run"), "--storage-driver", "overlay"]
 SUITE = "bookworm"
 BASE = "docker.io/library/debian:12"
+MICROMAMBA = "docker.io/mambaorg/micromamba:2"
 # Reuse earlier compilations through ccache, without changing the Dockerfile.
 CCACHE = ["CMAKE_CXX_COMPILER_LAUNCHER=ccache", "CCACHE_DIR=/ccache", "CCACHE_BASEDIR=/src", "CCACHE_NOHASHDIR=1",
           "CCACHE_MAXSIZE=20G"]
@@ -39,7 +40,7 @@ def from_files(name: str, source: Path, destination: str, *configuration: str) -
 
 
 def make_base(mirror: str | None, again: bool = False) -> None:
-    """Makes the Dockerfile's base image, unless it exists. It has the build's packages, so a build fetches nothing."""
+    """Makes the Dockerfile's base image, unless it exists. It has the build's tools, so a build fetches nothing."""
     packages = ["ccache", *_run(ROOT / "tools/setup", "--build", "--print").split()]
     name = "localhost/base:" + hashlib.sha256(" ".join([SUITE, *packages]).encode()).hexdigest()[:12]
     WORK.mkdir(parents=True, exist_ok=True)
@@ -52,11 +53,13 @@ def make_base(mirror: str | None, again: bool = False) -> None:
         shutil.rmtree(folder, ignore_errors=True)
         _run("unshare", "--mount", "debootstrap", "--variant=minbase", "--include=" + ",".join(packages), SUITE, folder,
              mirror)
+        install_toolchain(folder, ROOT)
         for unneeded in ("dev", "var/cache/apt/archives"):
             shutil.rmtree(folder / unneeded)
         from_files(name, folder, "/", *(f"--env={setting}" for setting in CCACHE))
         shutil.rmtree(folder)
     buildah("tag", name, BASE)
+    from_files(MICROMAMBA, micromamba(), "/bin/micromamba", "--workingdir=/")
 
 
 def build(name: str, source: Path = ROOT, programs: Path | None = None) -> None:

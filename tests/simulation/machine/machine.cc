@@ -61,9 +61,9 @@ void Machine::InstallDisk() {
     if (operation == "read") return {};
     if (operation != "put") WaitForDisk(/*syncs=*/operation != "open");
     if (disk_->faults().no_space_to_create)
-      return tl::unexpected(storage::Error{storage::Code::kNoSpace, "no space left (simulated)"});
+      return std::unexpected(storage::Error{storage::Code::kNoSpace, "no space left (simulated)"});
     if (!world_.random.Percent(faults.store_error_percent)) return {};
-    return tl::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
+    return std::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
   };
 }
 

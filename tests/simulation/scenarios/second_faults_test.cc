@@ -27,7 +27,7 @@ Plan StoreWithoutLog() {
 
 storage::Status FailReads(std::string_view operation) {
   if (operation != "read") return {};
-  return tl::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
+  return std::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
 }
 
 struct Trio {
@@ -185,7 +185,7 @@ TEST_CASE("second faults: a store that can load no replica keeps their files") {
   MemoryStore& store = fleet.node(trio.third).store();
   fleet.node(trio.third).disk_damaged = true;
   store.fault = [](std::string_view) -> storage::Status {
-    return tl::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
+    return std::unexpected(storage::Error{storage::Code::kIo, "EIO (simulated)"});
   };
   fleet.StartStopped();
   fleet.Run(20 * kSecond);

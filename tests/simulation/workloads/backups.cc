@@ -14,7 +14,7 @@ namespace {
 // By database and name. Only strings have a value here.
 using BackedUpKeys = std::map<std::pair<int, std::string>, std::string>;
 
-tl::expected<BackedUpKeys, std::string> ReadBackup(const std::string& bytes) {
+std::expected<BackedUpKeys, std::string> ReadBackup(const std::string& bytes) {
   using Record = server::RdbWalker::Record;
   SimulatedDisk disk;
   const auto file = disk.CreatePreallocated("/backup", bytes.size());
@@ -24,19 +24,19 @@ tl::expected<BackedUpKeys, std::string> ReadBackup(const std::string& bytes) {
   const server::LoadOptions options{.memory = base::kUnlimitedMemory};
   std::vector<std::string> warnings;
   server::RdbWalker walker(input, options, warnings);
-  if (const auto header = walker.ReadHeader(); !header) return tl::unexpected(header.error().what);
+  if (const auto header = walker.ReadHeader(); !header) return std::unexpected(header.error().what);
   BackedUpKeys keys;
   while (true) {
     const auto record = walker.Next();
-    if (!record) return tl::unexpected(record.error().what);
+    if (!record) return std::unexpected(record.error().what);
     if (*record == Record::kEnd) return keys;
     if (*record == Record::kAux && walker.aux_name() == "loomcache-slots")
-      return tl::unexpected("it has only the slots " + std::string(walker.text()));
+      return std::unexpected("it has only the slots " + std::string(walker.text()));
     if (*record != Record::kKey) continue;
     const auto [key, is_new] = keys.try_emplace({walker.key().database, walker.key().name});
-    if (!is_new) return tl::unexpected("it repeats the key " + walker.key().name);
+    if (!is_new) return std::unexpected("it repeats the key " + walker.key().name);
     const auto item = walker.TakeItem();
-    if (!item) return tl::unexpected(item.error().what);
+    if (!item) return std::unexpected(item.error().what);
     if ((*item)->type() == storage::Type::kString) key->second = (*item)->string();
   }
 }

@@ -14,8 +14,8 @@
 namespace server {
 namespace {
 
-tl::expected<Config, ConfigError> LoadNode(const std::string& arguments,
-                                           std::vector<std::string> environment = {}) {
+std::expected<Config, ConfigError> LoadNode(const std::string& arguments,
+                                            std::vector<std::string> environment = {}) {
   return Config::Load({.arguments = resp::SplitArgs(arguments + " --seeds a:1").value(),
                        .environment = std::move(environment)});
 }

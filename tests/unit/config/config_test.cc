@@ -44,13 +44,13 @@ class Directory {
 };
 
 Config Loaded(const Config::Sources& sources) {
-  tl::expected<Config, ConfigError> config = Config::Load(sources);
+  std::expected<Config, ConfigError> config = Config::Load(sources);
   REQUIRE_MESSAGE(config.has_value(), config.error().what);
   return std::move(*config);
 }
 
 std::string LoadError(const Config::Sources& sources) {
-  const tl::expected<Config, ConfigError> config = Config::Load(sources);
+  const std::expected<Config, ConfigError> config = Config::Load(sources);
   REQUIRE_FALSE(config.has_value());
   return config.error().what;
 }

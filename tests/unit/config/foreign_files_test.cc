@@ -13,7 +13,7 @@ namespace {
 
 using server::Config;
 
-tl::expected<Config, server::ConfigError> LoadText(const std::string& text) {
+std::expected<Config, server::ConfigError> LoadText(const std::string& text) {
   std::istringstream input(text);
   return Config::Load({.arguments = {"-"}, .standard_input = &input});
 }

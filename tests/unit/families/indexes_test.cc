@@ -474,7 +474,7 @@ TEST_CASE("indexes: a step tells whether waiting for memory can help") {
   CHECK(table.Step(one, {}, 1).error() == queries::kNoMemoryForStep);
   CHECK(resp::WantedMemoryOf(std::string("-") + queries::kNoMemoryForStep) != 0);
   budget.bytes_max = 0;
-  CHECK(table.Step(one, {}, 1).error() == queries::NoMemory().value());
+  CHECK(table.Step(one, {}, 1).error() == queries::NoMemory().error());
 }
 
 TEST_CASE("indexes: a query with INKEYS skips the other documents") {

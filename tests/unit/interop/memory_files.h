@@ -20,7 +20,7 @@ struct MemoryFile : storage::File {
 
   storage::Status WriteAt(uint64_t offset, std::string_view written) override {
     if (offset + written.size() > fails_beyond) {
-      return tl::unexpected(storage::Error{storage::Code::kNoSpace, "full"});
+      return std::unexpected(storage::Error{storage::Code::kNoSpace, "full"});
     }
     bytes.replace(offset, written.size(), written);
     unsynced += written.size();
@@ -33,7 +33,7 @@ struct MemoryFile : storage::File {
   }
   storage::Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
     if (offset + size > fails_beyond)
-      return tl::unexpected(storage::Error{storage::Code::kIo, "unreadable"});
+      return std::unexpected(storage::Error{storage::Code::kIo, "unreadable"});
     read_max = std::max(read_max, size);
     return bytes.copy(out, size, offset);
   }

@@ -51,7 +51,7 @@ struct Checkpoints {
 
 storage::Status Refuse(std::string_view operation) {
   if (operation != "ingest") return {};
-  return tl::unexpected(storage::Error{storage::Code::kNoSpace, "no space"});
+  return std::unexpected(storage::Error{storage::Code::kNoSpace, "no space"});
 }
 
 }  // namespace

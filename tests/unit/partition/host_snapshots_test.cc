@@ -162,7 +162,7 @@ TEST_CASE("host: a follower stays in its term until it has installed an uncommit
   SUBCASE("it fails") {
     store.fault = [](std::string_view operation) -> storage::Status {
       if (operation != "ingest") return {};
-      return tl::unexpected(storage::Error{storage::Code::kIo, "EIO"});
+      return std::unexpected(storage::Error{storage::Code::kIo, "EIO"});
     };
     fixture.executor.RunAll();
     fixture.At(10);

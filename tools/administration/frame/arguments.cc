@@ -22,7 +22,7 @@ constexpr Option kCommonOptions[] = {
     {"version", "", "show the version"},
 };
 
-tl::unexpected<Failure> Misuse(std::string message) {
+std::unexpected<Failure> Misuse(std::string message) {
   return Fail(std::move(message), Failure::Kind::kUsage);
 }
 
@@ -61,7 +61,7 @@ Status TakeOption(std::span<const std::string_view> words, size_t& i, Arguments&
   const size_t equals = words[i].find('=');
   const std::string name(words[i].substr(0, equals));
   const Result<const Option*> option = FindOption(name, arguments.command);
-  if (!option) return tl::unexpected(option.error());
+  if (!option) return std::unexpected(option.error());
   std::string& value = arguments.options[std::string((*option)->name)];
   if (equals != std::string_view::npos) {
     if ((*option)->value.empty()) return Misuse(name + " takes no value.");
@@ -112,7 +112,7 @@ Status ParseArguments(std::span<const std::string_view> words, std::span<const S
       arguments.options["help"];
     } else {
       const Result<const Subcommand*> command = FindSubcommand(word, commands);
-      if (!command) return tl::unexpected(command.error());
+      if (!command) return std::unexpected(command.error());
       arguments.command = *command;
     }
   }

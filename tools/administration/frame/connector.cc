@@ -48,7 +48,7 @@ Status ApplyOptions(const Arguments& arguments, client::Url& url) {
   if (const auto user = OptionOrVariable(arguments, "user")) url.user = *user;
   if (const auto path = OptionOrVariable(arguments, "password-file")) {
     const Result<std::string> password = ReadPasswordFile(*path);
-    if (!password) return tl::unexpected(password.error());
+    if (!password) return std::unexpected(password.error());
     url.password = *password;
   }
   for (const char* name : {"LOOMADMIN_PASSWORD", "REDISCLI_AUTH", "LOOMCACHE_REQUIREPASS"}) {
@@ -102,7 +102,7 @@ Failure Explain(const client::Error& error, const client::Url& url, const std::s
 Status Connector::Configure(const Arguments& arguments) {
   const Result<int64_t> timeout_s =
       NumberIn("--timeout", OptionOrVariable(arguments, "timeout").value_or("10"), 1, 86400);
-  if (!timeout_s) return tl::unexpected(timeout_s.error());
+  if (!timeout_s) return std::unexpected(timeout_s.error());
   timeout_ms_ = *timeout_s * 1000;
   const std::string list = OptionOrVariable(arguments, "address").value_or("127.0.0.1:6379");
   for (size_t begin = 0; begin <= list.size();) {
@@ -130,7 +130,7 @@ Result<client::Connection> Connector::Open(client::Url& url, const client::Addre
     url.password = terminal_.AskSecret("Password for " + address.ToString() + ": ").value_or("");
     if (!url.password.empty()) opened = client::Connection::Open(url, address, options);
   }
-  if (!opened) return tl::unexpected(Explain(opened.error(), url, address.ToString()));
+  if (!opened) return std::unexpected(Explain(opened.error(), url, address.ToString()));
   return std::move(*opened);
 }
 
@@ -144,7 +144,7 @@ Result<client::Connection> Connector::Connect() {
     }
     if (!first) first = opened.error();
   }
-  return tl::unexpected(first.value_or(Failure()));
+  return std::unexpected(first.value_or(Failure()));
 }
 
 Result<client::Connection> Connector::Connect(const std::string& host, int port) {

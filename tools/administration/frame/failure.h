@@ -1,8 +1,8 @@
 // Why a command of loomcache-admin has failed. `main` prints it, and exits with the kind's value.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 
 namespace administration {
@@ -15,14 +15,14 @@ struct Failure {
 };
 
 template <typename T>
-struct [[nodiscard]] Result : tl::expected<T, Failure> {
-  using tl::expected<T, Failure>::expected;
+struct [[nodiscard]] Result : std::expected<T, Failure> {
+  using std::expected<T, Failure>::expected;
 };
 using Status = Result<void>;
 
-inline tl::unexpected<Failure> Fail(std::string message,
-                                    Failure::Kind kind = Failure::Kind::kFailed) {
-  return tl::unexpected(Failure{kind, std::move(message)});
+inline std::unexpected<Failure> Fail(std::string message,
+                                     Failure::Kind kind = Failure::Kind::kFailed) {
+  return std::unexpected(Failure{kind, std::move(message)});
 }
 
 }  // namespace administration

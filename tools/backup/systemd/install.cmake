@@ -1,5 +1,5 @@
 # Installs the service and its settings. This runs at install time, when the prefix is known.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 get_filename_component(prefix "${CMAKE_INSTALL_PREFIX}" ABSOLUTE)
 set(etc "${prefix}/etc")

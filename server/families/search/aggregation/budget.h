@@ -28,11 +28,11 @@ inline constexpr size_t kBytesPerStep = 32;
 inline constexpr size_t kMaxStepsPerHit = 200'000;
 inline constexpr size_t kMaxStepsToFinish = 8'000'000;
 
-inline tl::unexpected<std::string> Failure(std::string_view text) {
-  return tl::unexpected("ERR " + std::string(text));
+inline std::unexpected<std::string> Failure(std::string_view text) {
+  return std::unexpected("ERR " + std::string(text));
 }
 
-inline tl::unexpected<std::string> Beyond(size_t limit, std::string_view unit) {
+inline std::unexpected<std::string> Beyond(size_t limit, std::string_view unit) {
   return Failure("the aggregation exceeds the limit of " + std::to_string(limit) + " " +
                  std::string(unit));
 }

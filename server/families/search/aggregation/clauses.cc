@@ -135,7 +135,7 @@ Result<size_t> Clauses::Take(queries::Words args) {
     const Window window{offset, SaturatedSum(offset, reader.Number())};
     AddSort({.type = Clause::Type::kSort, .window = window}, steps);
   }
-  if (!error.empty()) return tl::unexpected(std::move(error));
+  if (!error.empty()) return std::unexpected(std::move(error));
   if (steps.size() > kMaxClauses) return Beyond(kMaxClauses, "clauses");
   return args.size() - reader.rest().size();
 }

@@ -38,14 +38,14 @@ class Expression::Compiler {
 
   Result<Expression> Run() {
     if (ParseOperations(0, 0) && (AtEnd() || FailSyntax())) return std::move(result_);
-    return tl::unexpected(error_);
+    return std::unexpected(error_);
   }
 
  private:
   using Type = Instruction::Type;
 
-  bool Fail(tl::unexpected<std::string> failure) {
-    error_ = std::move(failure.value());
+  bool Fail(std::unexpected<std::string> failure) {
+    error_ = std::move(failure.error());
     return false;
   }
 
@@ -142,7 +142,7 @@ class Expression::Compiler {
     const std::string name = TakeName();
     if (name.empty()) return FailSyntax();
     const Result<size_t> index = resolve_(name);
-    return index ? Emit(Type::kProperty, *index) : Fail(tl::unexpected(index.error()));
+    return index ? Emit(Type::kProperty, *index) : Fail(std::unexpected(index.error()));
   }
 
   bool ParseString() {
@@ -224,7 +224,7 @@ Result<Value> Expression::Evaluate(std::span<const Value> row, Budget& budget) {
     }
     // A function takes linear time, so its arguments have paid for it.
     budget.Spend(1, stack_.back().Bytes() - sizeof(Value));
-    if (budget.exceeded()) return tl::unexpected(budget.Check().error());
+    if (budget.exceeded()) return std::unexpected(budget.Check().error());
   }
   return std::move(stack_.back());
 }

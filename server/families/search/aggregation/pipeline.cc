@@ -52,7 +52,7 @@ Result<size_t> Pipeline::TakeClause(queries::Words args) { return clauses_.Take(
 
 Result<void> Pipeline::Plan(const queries::Query& query, queries::Selection& selection) {
   Result<Program> program = MakeProgram(*schema_, query, clauses_, selection);
-  if (!program) return tl::unexpected(program.error());
+  if (!program) return std::unexpected(program.error());
   program_ = std::move(*program);
   return {};
 }
@@ -66,7 +66,7 @@ Result<queries::Selection> Pipeline::PlanFused(std::vector<std::string> score_na
   if (!clauses_.loads_all && clauses_.loads.empty())
     clauses_.loads = {{"__key", "__key"}, {"__score", "__score"}};
   queries::Selection selection;
-  if (const auto planned = Plan({}, selection); !planned) return tl::unexpected(planned.error());
+  if (const auto planned = Plan({}, selection); !planned) return std::unexpected(planned.error());
   std::erase_if(selection.loads, [this](const queries::Load& load) {
     return std::ranges::count(*clauses_.fused_scores, load.name) != 0;
   });
@@ -97,7 +97,8 @@ Result<bool> Pipeline::PushSome(base::FunctionRef<std::optional<queries::Hit>()>
   for (size_t row = 0, steps = 0; row < kSliceRows && steps < kSliceSteps; ++row) {
     std::optional<queries::Hit> hit = next();
     if (!hit) return false;
-    if (Result<void> pushed = Push(std::move(*hit)); !pushed) return tl::unexpected(pushed.error());
+    if (Result<void> pushed = Push(std::move(*hit)); !pushed)
+      return std::unexpected(pushed.error());
     steps += budget_.steps();
   }
   return true;
@@ -109,12 +110,12 @@ Result<std::optional<Row>> Pipeline::RowOf(queries::Hit hit) {
   for (const std::unique_ptr<Stage>& stage : program_.stages) {
     if (stage->holds_rows()) continue;
     const Result<bool> goes_on = stage->Push(record, budget_);
-    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!goes_on) return std::unexpected(goes_on.error());
     if (!*goes_on) return std::nullopt;
   }
   Row row = Show(record);
   Hold(row);
-  if (budget_.exceeded()) return tl::unexpected(budget_.Check().error());
+  if (budget_.exceeded()) return std::unexpected(budget_.Check().error());
   return row;
 }
 
@@ -144,7 +145,7 @@ Result<Rows> Pipeline::Finish(uint64_t total) {
   budget_.AllowSteps(kMaxStepsToFinish);
   Result<bool> flushed = true;
   while (flushed.value_or(false)) flushed = FlushOne();
-  if (!flushed) return tl::unexpected(flushed.error());
+  if (!flushed) return std::unexpected(flushed.error());
   if (!program_.counted_stage) rows_.total = total;
   Rows rows = std::move(rows_);
   Restart();
@@ -182,7 +183,7 @@ Record Pipeline::RecordOf(queries::Hit hit) const {
 Result<void> Pipeline::Feed(size_t first_stage, Record& record) {
   for (size_t stage = first_stage; stage < program_.stages.size(); ++stage) {
     const Result<bool> goes_on = program_.stages[stage]->Push(record, budget_);
-    if (!goes_on) return tl::unexpected(goes_on.error());
+    if (!goes_on) return std::unexpected(goes_on.error());
     if (!*goes_on) return budget_.Check();
     if (stage == program_.counted_stage) ++rows_.total;
   }

@@ -31,7 +31,7 @@ class Planner {
     for (const Clause& clause : clauses_.steps) {
       if (error_.empty()) AddStage(clause);
     }
-    if (!error_.empty()) return tl::unexpected(error_);
+    if (!error_.empty()) return std::unexpected(error_);
     if (!is_ordered_) program_.stages.push_back(NewSort({}, {}));
     selection_.scores = clauses_.adds_scores;
     selection_.loads_all = program_.loads_all = clauses_.loads_all && !program_.is_grouped;
@@ -45,8 +45,8 @@ class Planner {
 
   bool has_scores() const { return clauses_.adds_scores || clauses_.fused_scores; }
 
-  size_t Fail(tl::unexpected<std::string> failure) {
-    if (error_.empty()) error_ = std::move(failure.value());
+  size_t Fail(std::unexpected<std::string> failure) {
+    if (error_.empty()) error_ = std::move(failure.error());
     return 0;
   }
 
@@ -86,7 +86,7 @@ class Planner {
 
   void CheckPath(std::string_view text) {
     const json::Path path = json::ParsePath(text);
-    if (!path.error.empty()) Fail(tl::unexpected(path.error));
+    if (!path.error.empty()) Fail(std::unexpected(path.error));
     path_steps_ += path.compile_steps;
     if (path_steps_ > kMaxStepsToFinish) Fail(Beyond(kMaxStepsToFinish, "steps of work"));
   }
@@ -136,12 +136,12 @@ class Planner {
   void AddExpressionStage(const Clause& clause) {
     const auto resolve = [this](std::string_view name) -> Result<size_t> {
       const size_t index = Resolve(name);
-      if (!error_.empty()) return tl::unexpected(error_);
+      if (!error_.empty()) return std::unexpected(error_);
       return index;
     };
     Result<Expression> expression = Expression::Compile(clause.expression, resolve);
     if (!expression) {
-      Fail(tl::unexpected(expression.error()));
+      Fail(std::unexpected(expression.error()));
     } else if (clause.type == Clause::Type::kFilter) {
       program_.stages.push_back(NewFilter(std::move(*expression)));
     } else {

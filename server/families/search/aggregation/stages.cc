@@ -20,7 +20,7 @@ class ApplyStage final : public Stage {
 
   Result<bool> Push(Record& record, Budget& budget) override {
     Result<Value> value = expression_.Evaluate(record.values, budget);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     if (record.values.size() <= property_) record.values.resize(property_ + 1);
     record.values[property_] = std::move(*value);
     return true;
@@ -37,7 +37,7 @@ class FilterStage final : public Stage {
 
   Result<bool> Push(Record& record, Budget& budget) override {
     const Result<Value> value = expression_.Evaluate(record.values, budget);
-    if (!value) return tl::unexpected(value.error());
+    if (!value) return std::unexpected(value.error());
     return value->IsTrue();
   }
 
@@ -90,7 +90,7 @@ class GroupStage final : public Stage {
       budget.Release(0, accumulator->Bytes());
       record.values.push_back(accumulator->Take(budget));
     }
-    return sink(record).map([] { return true; });
+    return sink(record).transform([] { return true; });
   }
 
   bool holds_rows() const override { return true; }
@@ -186,7 +186,7 @@ class SortStage final : public Stage {
     if (rank < window_.begin || rank >= window_.end) return true;
     record.rank = static_cast<double>(rank);
     record.sort_values.clear();
-    return sink(record).map([] { return true; });
+    return sink(record).transform([] { return true; });
   }
 
   bool holds_rows() const override { return true; }

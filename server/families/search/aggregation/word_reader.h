@@ -19,8 +19,8 @@ class WordReader {
   queries::Words rest() const { return words_; }
   void Skip(size_t count) { words_ = words_.subspan(count); }
 
-  void Fail(tl::unexpected<std::string> failure) {
-    if (error_.empty()) error_ = std::move(failure.value());
+  void Fail(std::unexpected<std::string> failure) {
+    if (error_.empty()) error_ = std::move(failure.error());
   }
 
   void Reject(const std::string& reason) {

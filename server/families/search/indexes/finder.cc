@@ -32,10 +32,10 @@ struct StepMemory {
   }
 
   // After a refusal.
-  tl::unexpected<std::string> Fail() const {
+  std::unexpected<std::string> Fail() const {
     const base::Grant grant = budget.AwaitRoom(base::MemoryUse::kWork, total_bytes);
     if (grant == base::Grant::kNever) return queries::NoMemory();
-    return tl::unexpected<std::string>(queries::kNoMemoryForStep);
+    return std::unexpected<std::string>(queries::kNoMemoryForStep);
   }
 
   base::BudgetRef budget;
@@ -329,12 +329,12 @@ queries::Result<Found> Finder::Run() {
       break;
     }
     if (const auto completed = Complete(candidate); !completed)
-      return memory_.refused ? memory_.Fail() : tl::unexpected(completed.error());
+      return memory_.refused ? memory_.Fail() : std::unexpected(completed.error());
     bytes += BytesOf(candidate.hit);
-    if (bytes > queries::kHitsBytesMax) return tl::unexpected(std::string(queries::kHitsTooLarge));
+    if (bytes > queries::kHitsBytesMax) return std::unexpected(std::string(queries::kHitsTooLarge));
     found.hits.push_back(std::move(candidate.hit));
   }
-  if (matcher_.is_exhausted()) return tl::unexpected(std::string(queries::kTooMuchWork));
+  if (matcher_.is_exhausted()) return std::unexpected(std::string(queries::kTooMuchWork));
   if (!memory_(bytes)) return memory_.Fail();  // For the encoded hits.
   for (const TermId id : listed_tags_)
     found.hits.emplace_back().key = contents_.terms.dictionary().text(id);

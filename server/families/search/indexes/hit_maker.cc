@@ -113,12 +113,12 @@ queries::Result<void> HitMaker::Rewrite(Doc doc, const queries::Field& field,
   const queries::Summary* summary = Applying(step_.query.extras.summary, field, value.name);
   if (highlight == nullptr && summary == nullptr) return {};
   if (value.text.size() > queries::kExcerptBytesMax)
-    return tl::unexpected(
+    return std::unexpected(
         queries::TooMany("bytes in a field for HIGHLIGHT or SUMMARIZE", queries::kExcerptBytesMax));
   queries::Result<std::string> text =
       queries::Excerpt(value.text, matcher_.FoundWords(doc, contents_.schema->IndexOf(field)),
                        highlight, summary, may_allocate_);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   value.text = std::move(*text);
   return {};
 }
@@ -153,7 +153,7 @@ queries::Result<void> HitMaker::LoadAll(Doc doc, const Source& source,
   }
   auto loaded = source.Load(sorted->path, sorted->json_path, as_array,
                             kSpareBytes + kGrowthMax * source.memory_bytes());
-  if (!loaded) return tl::unexpected(loaded.error());
+  if (!loaded) return std::unexpected(loaded.error());
   if (*loaded) values.insert(values.begin() + first, std::move(**loaded))->name = sorted->name;
   return {};
 }
@@ -192,7 +192,7 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     } else if (!contents_.schema->on_json) {
       loaded = source.Load(load.source, {}, as_array, bytes_max);
     }
-    if (!loaded) return tl::unexpected(loaded.error());
+    if (!loaded) return std::unexpected(loaded.error());
     std::optional<queries::LoadedValue>& value = *loaded;
     if (!value) continue;
     value->name = load.name;
@@ -202,7 +202,7 @@ queries::Result<void> HitMaker::LoadValues(Doc doc, queries::Hit& hit) const {
     }
     bytes += std::max(read_bytes, value->text.size());
     if (bytes > bytes_max)
-      return tl::unexpected<std::string>("ERR The values to return exceed 16 times their key");
+      return std::unexpected<std::string>("ERR The values to return exceed 16 times their key");
     if (!may_allocate_(sizeof *value + load.name.size())) return queries::NoMemory();
     value->is_number |=
         origin.field != nullptr && origin.field->type == queries::FieldType::kNumeric;

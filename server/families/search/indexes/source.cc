@@ -21,8 +21,8 @@ using Outcome = queries::Result<void>;
 
 constexpr size_t kRowGrowthMax = 16;  // A row is at most four times as large as its JSON array.
 
-tl::unexpected<std::string> Unfit(const queries::Field& field, std::string_view reason) {
-  return tl::unexpected("The field " + field.name + " " + std::string(reason));
+std::unexpected<std::string> Unfit(const queries::Field& field, std::string_view reason) {
+  return std::unexpected("The field " + field.name + " " + std::string(reason));
 }
 
 Outcome AddPoint(const queries::Field& field, std::string_view text, FieldValues& values) {
@@ -210,22 +210,22 @@ queries::Result<FieldValues> Source::Read(const queries::Field& field) const {
   FieldValues values;
   if (is_hash()) {
     queries::Result<std::optional<std::string>> read = HashField(field.path);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     std::optional<std::string>& bytes = *read;
     values.is_present = bytes.has_value();
     const Outcome added = bytes ? AddBytes(field, std::move(*bytes), values) : Outcome();
-    if (!added) return tl::unexpected(added.error());
+    if (!added) return std::unexpected(added.error());
     return values;
   }
   const auto selected = Select(field.json_path);
-  if (!selected) return tl::unexpected(selected.error());
+  if (!selected) return std::unexpected(selected.error());
   const std::optional<std::vector<json::Match>>& matches = *selected;
   if (!matches) return Unfit(field, "has a path that needs too many steps");
   for (const json::Match& match : *matches) {
     if (match.node.kind() == json::Kind::kNull) continue;
     values.is_present = true;
     if (const Outcome added = AddNode(field, match.node, values, may_allocate_); !added)
-      return tl::unexpected(added.error());
+      return std::unexpected(added.error());
     if (values.rows.size() > kRowGrowthMax * memory_bytes())
       return Unfit(field, "has a path that selects the same vectors too often");
   }
@@ -264,22 +264,22 @@ queries::Result<std::optional<queries::LoadedValue>> Source::Load(std::string_vi
   queries::LoadedValue value;
   if (is_hash()) {
     queries::Result<std::optional<std::string>> read = HashField(hash_field);
-    if (!read) return tl::unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     std::optional<std::string>& bytes = *read;
     if (!bytes) return std::nullopt;
     value.text = std::move(*bytes);
     return value;
   }
   const auto selected = Select(path);
-  if (!selected) return tl::unexpected(selected.error());
+  if (!selected) return std::unexpected(selected.error());
   const std::optional<std::vector<json::Match>>& matches = *selected;
-  if (!matches) return tl::unexpected<std::string>("ERR A path to return needs too much work");
+  if (!matches) return std::unexpected<std::string>("ERR A path to return needs too much work");
   if (matches->empty()) return std::nullopt;
   const json::Node first = matches->front().node;
   if (as_array || path.is_root() || first.is_container() || first.is_number()) {
     auto text =
         Print(std::span(*matches).first(as_array ? matches->size() : 1), as_array, bytes_max);
-    if (!text) return tl::unexpected(text.error());
+    if (!text) return std::unexpected(text.error());
     value.text = std::move(*text);
     value.is_number = !as_array && first.is_number();
   } else if (first.kind() == json::Kind::kString) {
@@ -308,7 +308,7 @@ queries::Result<void> Source::LoadAll(bool as_array,
   }
   const json::Match root{static_cast<const json::Document&>(item_.family()).root(), 0, 0};
   queries::Result<std::string> text = Print({&root, 1}, as_array, SIZE_MAX);
-  if (!text) return tl::unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   values.push_back({"$", std::move(*text)});
   return {};
 }

@@ -30,16 +30,16 @@ Result<uint64_t> ParseCount(std::string_view name, std::string_view text, uint64
                             uint64_t max) {
   const std::optional<uint64_t> count = base::ParseNumber<uint64_t>(text);
   if (count && *count >= min && *count <= max) return *count;
-  return tl::unexpected(BadArgument(
+  return std::unexpected(BadArgument(
       name, text, "an integer from " + std::to_string(min) + " to " + std::to_string(max)));
 }
 
 Result<double> ParseAmount(std::string_view name, std::string_view text, double min, double max) {
   const std::optional<double> amount = ParseReal(text);
   if (amount && *amount >= min && *amount <= max) return *amount;
-  return tl::unexpected(BadArgument(name, text,
-                                    "a number from " + std::string(resp::DoubleText(min).view()) +
-                                        " to " + std::string(resp::DoubleText(max).view())));
+  return std::unexpected(BadArgument(name, text,
+                                     "a number from " + std::string(resp::DoubleText(min).view()) +
+                                         " to " + std::string(resp::DoubleText(max).view())));
 }
 
 std::string Quoted(std::string_view text) {

@@ -92,7 +92,7 @@ Result<std::string> Excerpt(std::string_view text, const std::set<std::string_vi
   if (summary != nullptr)
     added += std::min<size_t>(matches, summary->fragments) * summary->separator.size();
   if (added > kExcerptBytesMax)
-    return tl::unexpected(TooMany("bytes of tags and separators in a field", kExcerptBytesMax));
+    return std::unexpected(TooMany("bytes of tags and separators in a field", kExcerptBytesMax));
   if (!may_allocate(2 * (text.size() + added))) return NoMemory();
 
   std::string out;

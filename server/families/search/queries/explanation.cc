@@ -43,7 +43,8 @@ class Explainer {
       Enclose("VECTOR {", [&] { Add(query.filter); });
       lines_.back() += " => " + NearestText(*query.nearest);
     }
-    if (bytes_ > kBytesMax) return tl::unexpected<std::string>("ERR The explanation exceeds 1 MiB");
+    if (bytes_ > kBytesMax)
+      return std::unexpected<std::string>("ERR The explanation exceeds 1 MiB");
     return std::move(lines_);
   }
 

@@ -92,7 +92,7 @@ class QueryParser {
     if (query.nearest && !in_.failed() && schema_.fields[query.nearest->field].no_index)
       query.filter = {.type = Condition::Type::kNothing};
     CheckDistanceNames(query.DistanceNames());
-    if (in_.failed()) return tl::unexpected(in_.error());
+    if (in_.failed()) return std::unexpected(in_.error());
     return query;
   }
 

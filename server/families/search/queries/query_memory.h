@@ -13,8 +13,8 @@
 
 namespace server::queries {
 
-inline tl::unexpected<std::string> NoMemory() {
-  return tl::unexpected<std::string>(
+inline std::unexpected<std::string> NoMemory() {
+  return std::unexpected<std::string>(
       "OOM The server lacks the memory for this query: ask for fewer results or fields, or raise "
       "maxmemory-work");
 }

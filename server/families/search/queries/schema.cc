@@ -50,7 +50,7 @@ class SchemaParser {
     }
     while (!args_.empty()) ReadField();
     if (schema_.fields.empty()) Fail("ERR Fields arguments are missing");
-    if (!error_.empty()) return tl::unexpected(error_);
+    if (!error_.empty()) return std::unexpected(error_);
     if (schema_.prefixes.empty()) schema_.prefixes.emplace_back();
     return std::move(schema_);
   }
@@ -379,7 +379,7 @@ Result<Schema> ParseSchema(Words args) {
   size_t bytes = 0;
   for (const std::string_view arg : args) bytes += arg.size() + 1;
   if (bytes > kSchemaBytesMax) {
-    return tl::unexpected(TooMany("bytes in the definition", kSchemaBytesMax));
+    return std::unexpected(TooMany("bytes in the definition", kSchemaBytesMax));
   }
   return SchemaParser(args).Parse();
 }
@@ -387,9 +387,9 @@ Result<Schema> ParseSchema(Words args) {
 Result<std::vector<float>> DecodeVector(const VectorOptions& options, std::string_view bytes) {
   const size_t width = kComponentBytes[static_cast<size_t>(options.component)];
   if (bytes.size() != width * options.dimensions) {
-    return tl::unexpected("ERR The vector blob size (" + std::to_string(bytes.size()) +
-                          ") does not match index's expected size (" +
-                          std::to_string(width * options.dimensions) + ")");
+    return std::unexpected("ERR The vector blob size (" + std::to_string(bytes.size()) +
+                           ") does not match index's expected size (" +
+                           std::to_string(width * options.dimensions) + ")");
   }
   std::vector<float> vector(options.dimensions);
   bool finite = true;
@@ -397,7 +397,7 @@ Result<std::vector<float>> DecodeVector(const VectorOptions& options, std::strin
     vector[i] = DecodeComponent(options.component, bytes.data() + i * width);
     finite &= std::isfinite(vector[i]);
   }
-  if (!finite) return tl::unexpected(std::string("ERR A vector component is not a finite float"));
+  if (!finite) return std::unexpected(std::string("ERR A vector component is not a finite float"));
   return vector;
 }
 

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "server/families/json/path.h"
@@ -18,7 +18,7 @@ namespace server::queries {
 
 // An error is the text of an error reply.
 template <typename T>
-using Result = tl::expected<T, std::string>;
+using Result = std::expected<T, std::string>;
 using Words = std::span<const std::string_view>;
 
 enum class FieldType : uint8_t { kTag, kNumeric, kText, kGeo, kVector };

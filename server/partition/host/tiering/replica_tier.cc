@@ -115,7 +115,7 @@ void ReplicaTier::StartScanReads() {
   for_scans_.erase(for_scans_.begin(), end);
   if (scan_memory_.bytes() == 0 && bytes > 6 * kJobBytes) {  // The process might not survive it.
     for (const auto& read : job)
-      read->value = tl::unexpected(
+      read->value = std::unexpected(
           storage::Error{storage::Code::kNoMemory, "there is no memory for a value"});
     return OnArrived(job);
   }

@@ -201,12 +201,12 @@ bool Collect(std::span<const std::string> command, std::map<std::string, Written
 }  // namespace
 }  // namespace index_format
 
-tl::expected<std::string, std::string> EncodeRedisIndexes(const DefiningCommands& commands) {
+std::expected<std::string, std::string> EncodeRedisIndexes(const DefiningCommands& commands) {
   namespace rdb = storage::rdb;
   std::map<std::string, index_format::WrittenIndex> indexes;
   for (const std::vector<std::string>& command : commands) {
     if (!Collect(command, indexes))
-      return tl::unexpected<std::string>("a definition is of an unknown kind");
+      return std::unexpected<std::string>("a definition is of an unknown kind");
   }
   std::string record;
   if (indexes.empty()) return record;
@@ -222,7 +222,7 @@ tl::expected<std::string, std::string> EncodeRedisIndexes(const DefiningCommands
     if (!error.empty())
       errors += (errors.empty() ? "" : ", ") + error + " of the index " + QuotedExcerpt(name);
   }
-  if (!errors.empty()) return tl::unexpected("Redis's format cannot hold " + errors);
+  if (!errors.empty()) return std::unexpected("Redis's format cannot hold " + errors);
   rdb::AppendLength(record, rdb::kEndTag);
   return record;
 }

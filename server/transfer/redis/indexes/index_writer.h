@@ -1,8 +1,8 @@
 // Writes the definitions of search indexes as Redis's search module does. See index_format.h.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "server/call/family.h"
 
@@ -10,6 +10,6 @@ namespace server {
 
 // Returns the record for an RDB file, which is empty if there is no index. The commands are
 // untrusted. An error names each index that the format cannot hold.
-tl::expected<std::string, std::string> EncodeRedisIndexes(const DefiningCommands& commands);
+std::expected<std::string, std::string> EncodeRedisIndexes(const DefiningCommands& commands);
 
 }  // namespace server

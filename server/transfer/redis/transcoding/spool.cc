@@ -49,9 +49,9 @@ std::string_view Spool::BytesFrom(uint64_t offset) {
   if (std::exchange(page.number, number) != number) {
     page.bytes.resize(kPageBytes);
     const auto read = file_->ReadAt(number * kPageBytes, page.bytes.data(), kPageBytes);
-    if (!read) status_ = tl::unexpected(read.error());
+    if (!read) status_ = std::unexpected(read.error());
     if (read && *read < kPageBytes)
-      status_ = tl::unexpected(storage::Error{storage::Code::kIo, "a temporary file has shrunk"});
+      status_ = std::unexpected(storage::Error{storage::Code::kIo, "a temporary file has shrunk"});
   }
   return std::string_view(page.bytes).substr(offset % kPageBytes);
 }

@@ -134,7 +134,7 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
       if (element_bytes_ > 4 * kStepBytes &&
           !options_.await_memory(
               static_cast<size_t>(copies_ * static_cast<double>(element_bytes_)) + kStepBytes)) {
-        return tl::unexpected(
+        return std::unexpected(
             storage::Error{storage::Code::kInvalid,
                            "the server lacks the memory to convert an element of more than " +
                                std::to_string(element_bytes_ - step.size()) + " bytes"});
@@ -145,11 +145,11 @@ class TranscodingVisitor final : public Transcoder, private storage::ValueVisito
   }
 
   storage::Result<rdb::ValueType> Finish() override {
-    if (storage::Status status = parser_.Finish(); !status) return tl::unexpected(status.error());
+    if (storage::Status status = parser_.Finish(); !status) return std::unexpected(status.error());
     const bool is_whole = WriteRest();
-    if (!spool_.status()) return tl::unexpected(spool_.status().error());
+    if (!spool_.status()) return std::unexpected(spool_.status().error());
     if (is_whole) return type_;
-    return tl::unexpected(storage::Error{storage::Code::kCorrupt, "checkpoint value: malformed"});
+    return std::unexpected(storage::Error{storage::Code::kCorrupt, "checkpoint value: malformed"});
   }
 
  private:

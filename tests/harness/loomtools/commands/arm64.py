@@ -25,9 +25,10 @@ INSTALL = """
 dpkg --add-architecture arm64
 apt-get update
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-    g++-aarch64-linux-gnu cmake ninja-build pkgconf:arm64 qemu-user python3 iproute2 \
-    $(tools/setup --run --print | grep -E '^lib|-dev$' | sed -E '/libjs|doctest|expected|cli11|nlohmann/!s/$/:arm64/')
+    clang g++-aarch64-linux-gnu pkgconf:arm64 qemu-user python3 iproute2 \
+    $(tools/setup --run --print | grep -E '^lib|-dev$' | sed -E '/libjs|doctest|cli11|nlohmann/!s/$/:arm64/')
 """
+# Debian 13 has no GCC 16 for arm64, so clang compiles.
 # -Og halves the time of the build. It cannot inline what xxHash demands.
 CONFIGURE = """
 mkdir -p build
@@ -35,7 +36,8 @@ echo 'add_compile_options(-Og -DXXH_NO_INLINE_HINTS)' >build/quick.cmake
 printf '#!/bin/sh\\nexec qemu-aarch64 /src/build/release/loomcache "$@"\\n' >build/emulated
 chmod +x build/emulated
 cmake --preset release -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 \
-    -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ -DPKG_CONFIG_EXECUTABLE=/usr/bin/aarch64-linux-gnu-pkg-config \
+    -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_CXX_COMPILER_TARGET=aarch64-linux-gnu \
+    -DPKG_CONFIG_EXECUTABLE=/usr/bin/aarch64-linux-gnu-pkg-config \
     -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64 -DCMAKE_PROJECT_INCLUDE=/src/build/quick.cmake
 """
 RUN_UNITS = """

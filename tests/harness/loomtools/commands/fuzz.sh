@@ -50,7 +50,7 @@ if [[ ${#inputs[@]} -gt 0 && ${#targets[@]} -ne 1 ]]; then
 fi
 
 if ! echo 'extern "C" int LLVMFuzzerTestOneInput(const char*, long) { return 0; }' |
-  clang++ -x c++ -fsanitize=fuzzer,address - -o /dev/null 2>/dev/null; then
+  tools/cmake/clang++ -x c++ -fsanitize=fuzzer,address - -o /dev/null 2>/dev/null; then
   echo "tests/run fuzz: no clang++ that builds fuzzers; tools/setup --check installs it" >&2
   exit 77
 fi
@@ -62,7 +62,7 @@ mkdir -p "$build"
 build_targets() {
   echo "building $* ..." >&2
   {
-    cmake -S tests/fuzz -B "$build" -G Ninja -DCMAKE_CXX_COMPILER=clang++ &&
+    cmake -S tests/fuzz -B "$build" -G Ninja -DCMAKE_CXX_COMPILER="$PWD/tools/cmake/clang++" &&
       cmake --build "$build" -j "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$@"
   } >"$build/build.log" 2>&1 || { tail -n 60 "$build/build.log" >&2 && exit 1; }
 }

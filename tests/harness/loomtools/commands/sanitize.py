@@ -62,7 +62,7 @@ CASES_LEFT_OUT = {
 def build(kind: str, folder: Path) -> None:
     subprocess.run(["cmake", "-S", ROOT, "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None", "-DBUILD_TESTING=OFF",
                     "-DLOOM_FAILPOINTS=ON", f"-DLOOM_SANITIZE={kind}", "-DCMAKE_CXX_FLAGS=-O1 -gline-tables-only"],
-                   env={**os.environ, "CXX": "clang++"}, stdout=subprocess.DEVNULL, check=True)
+                   env={**os.environ, "CXX": f"{ROOT}/tools/cmake/clang++"}, stdout=subprocess.DEVNULL, check=True)
     jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL", "2")
     subprocess.run(["ninja", "-C", folder, "-j", jobs, "loomcache"], check=True)
 
@@ -103,7 +103,7 @@ def with_symbols(report: str, folder: Path) -> str:
     """`folder` holds the server, which ThreadSanitizer names without its path."""
     frame = re.compile(r"^( +#\d+) .*?\(([^\s()]+)\+(0x[0-9a-f]+)\).*$", re.MULTILINE)
     places = sorted({match.group(2, 3) for match in frame.finditer(report)})
-    found = subprocess.run(["llvm-symbolizer", "--pretty-print", "--relativenames"], capture_output=True, text=True,
+    found = subprocess.run(["llvm-symbolizer-22", "--pretty-print", "--relativenames"], capture_output=True, text=True,
                            input="".join(f"{module} {offset}\n" for module, offset in places), cwd=folder, check=False)
     names = dict(zip(places, found.stdout.split("\n\n")))
 
@@ -135,8 +135,8 @@ def main() -> int:
     parser.add_argument("--built", action="store_true", help="do not build the server first")
     options = parser.parse_args()
 
-    if not shutil.which("clang++") or not shutil.which("llvm-symbolizer"):
-        print("sanitize: needs clang++ and llvm-symbolizer; tools/setup --check installs them")
+    if not shutil.which("clang++-22") or not shutil.which("llvm-symbolizer-22"):
+        print("sanitize: needs clang++-22 and llvm-symbolizer-22; tools/setup --check installs them")
         return 77
     programs = options.programs.resolve()
     tests = [test for test in system_tests(programs) if re.search(options.only, test["name"])]
