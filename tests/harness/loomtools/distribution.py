@@ -60,7 +60,7 @@ def install_toolchain(root: Path, repository: Path) -> None:
         shutil.copy(program, root / "usr/local/bin")
     for name in "etc/hosts", "etc/ssl/certs/ca-certificates.crt":
         shutil.copy(Path("/", name), root / name)
-    subprocess.run(["unshare", "--mount", "--root", root, "--mount-proc", "--pid", "--fork", "/usr/local/bin/toolchain"],
+    subprocess.run(["unshare", "--mount", "--root", root, "--mount-proc", "--pid", "--fork", "toolchain"],
                    env={**os.environ, "PATH": PATH}, check=True)
 
 

@@ -229,7 +229,7 @@ class Cluster(Compressing):
 
     @case.measures_memory
     def test_a_store_of_full_processes_splits_onto_a_fourth_node(self) -> None:
-        self.split("--maxmemory-process", "80mb")
+        self.split("--maxmemory-process", "96mb")  # 80 MB, and the pool.
 
     def split(self, *limit: str) -> None:
         fleet = self.start(*limit, *ELECTING, view="one-redis")

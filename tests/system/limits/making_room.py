@@ -181,7 +181,8 @@ def add_deadlines(nodes: Nodes) -> None:
     """Once first deadlines have taken all room, others can be shortened, and consumers go on."""
     nodes.call("EVAL", "for i = 1, 1000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
     nodes.call("XGROUP", "CREATE", "events", "group", 0)
-    batches = [range(first, first + 500) for first in range(0, int(nodes.servers[-1].info("memory")["maxmemory"]) // 640, 500)]
+    key_bytes = int(nodes.servers[-1].info("memory")["maxmemory"])
+    batches = [range(first, first + 500) for first in range(0, key_bytes // 640, 500)]
     for keys in batches:
         nodes.send([("SET", f"key:{key}", "v" * 500) for key in keys])
     nodes.fill_store("events")

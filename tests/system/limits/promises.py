@@ -2,6 +2,7 @@
 
 import argparse
 import concurrent.futures
+import itertools
 import socket
 import sys
 import time
@@ -45,7 +46,8 @@ class PromisedNodes(Nodes):
         expiry = ("EX", 86400) if self.is_cache else ()
         self.send([("SET", page, bytes(PAGE_BYTES), *expiry) for page in pages])
         for first in range(0, self.bytes // PAGE_BYTES, 10):
-            replies = self.send([("COPY", page, f"{{{page}}}{first + number}") for page in pages for number in range(10)])
+            replies = self.send([("COPY", page, f"{{{page}}}{first + number}") for page in pages
+                                 for number in range(10)])
             if is_refusal(replies[-1]) or (first % 100 == 0 and self.total("stats", "evicted_keys") > evicted):
                 break
         self.wait_for_rest()
@@ -116,7 +118,7 @@ def take(nodes: PromisedNodes) -> None:
                           [("MULTI",), ("LRANGE", "job", 0, -1), ("DEL", "a", "b", "c", "job"), ("EXEC",)],
                           [elements, 1]),
     }
-    for node, (name, (put, commands, reply)) in zip(nodes.servers[::-1] * len(forms), forms.items()):
+    for node, (name, (put, commands, reply)) in zip(itertools.cycle(reversed(nodes.servers)), forms.items()):
         nodes.run([("FLUSHALL",), put])
         nodes.make_full()
         nodes.expect_no_eviction(lambda: expect(nodes.through(node, commands), reply, f"{name} through {node.name}"))
