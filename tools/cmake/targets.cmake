@@ -19,6 +19,7 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-fsigned-char -ffp-contract=off)
 endif()
+add_link_options(LINKER:--build-id)  # For INFO. Not every compiler asks for one.
 # A release is the same wherever its checkout is.
 add_compile_options($<$<CONFIG:Release>:-ffile-prefix-map=${PROJECT_SOURCE_DIR}=.>)
 

@@ -27,7 +27,8 @@ void KeyBudget::Update(const Sample& sample) {
   assert(parts.pool <= parts.limit / 2);
   const uint64_t elapsed_ms = sample.now_ms - std::exchange(updated_ms_, sample.now_ms);
   MeasureProgram(sample, std::min<uint64_t>(elapsed_ms, 100));
-  const uint64_t pool = std::max(parts.pool, sample.record_bytes + parts.upkeep());
+  // A save copies the longest element while the log may hold its half of the pool.
+  const uint64_t pool = std::max(parts.pool, sample.record_bytes + parts.pool / 2);
   part_bytes_ = std::max(Excess(parts.limit, pool + program_bytes()), parts.keys_min());
 
   // Work beyond the pool has borrowed what the keys did not use, so they cannot grow into that.

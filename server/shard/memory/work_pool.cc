@@ -46,7 +46,7 @@ WorkPool::Wait WorkPool::awaited() const {
 
 base::MemoryBudget::State WorkPool::state() const {
   const std::lock_guard lock(mutex_);
-  return {.limit_bytes = parts_.limit,
+  return {.limit_bytes = ceiling_,
           .pool_bytes = parts_.work(),
           .reserved_bytes = totals_.held,
           .is_awaited = Awaited().bytes != 0 || !queue_.empty()};

@@ -60,7 +60,7 @@ def deleted_keys(node: Server, options: argparse.Namespace) -> None:
     fixture.save(node, options.timeout)
     for first in range(1, len(keys), 100):
         node.call("DEL", *keys[first:first + 100])
-    wait_until(lambda: int(node.info("memory")["maxmemory_data"]) > options.limit_mb * MB // 2, options.timeout,
+    wait_until(lambda: int(node.info("memory")["maxmemory_data"]) > options.limit_mb * MB * 0.4, options.timeout,
                "the memory is free for other keys")
     fixture.save(node, options.timeout)
     restart(node, options)

@@ -56,6 +56,10 @@ class Nodes:
             self.run([("COPY", source, key) for key in keys[first:first + batch]])
         return keys
 
+    def fill_level(self) -> float:
+        memory = self.servers[-1].info("memory")
+        return int(memory["used_memory_dataset"]) / int(memory["maxmemory"])
+
     def request_bytes(self) -> int:
         """The size of a request or reply that succeeds however full the nodes are."""
         return min(int(node.info("memory")["maxmemory_request"]) for node in self.servers)
@@ -182,7 +186,7 @@ def add_deadlines(nodes: Nodes) -> None:
     nodes.call("EVAL", "for i = 1, 1000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
     nodes.call("XGROUP", "CREATE", "events", "group", 0)
     key_bytes = int(nodes.servers[-1].info("memory")["maxmemory"])
-    batches = [range(first, first + 500) for first in range(0, key_bytes // 640, 500)]
+    batches = [range(first, first + 500) for first in range(0, key_bytes // 800, 500)]
     for keys in batches:
         nodes.send([("SET", f"key:{key}", "v" * 500) for key in keys])
     nodes.fill_store("events")
@@ -196,7 +200,7 @@ def add_deadlines(nodes: Nodes) -> None:
 
 def read_above_a_lower_limit(nodes: Nodes) -> None:
     nodes.call("HSET", "page", "body", "b" * 200_000)
-    nodes.copy("page", nodes.bytes // 2 // 200_000)
+    nodes.copy("page", nodes.bytes // 3 // 200_000)
     nodes.call("CONFIG", "SET", "maxmemory-process", nodes.bytes * 3 // 8)
     wait_until(lambda: is_refusal(nodes.send([("SET", "more", 1)])[0]), nodes.options.timeout, "the limit applies")
     expect(nodes.run([("HGET", "page", "body")] * 3), [b"b" * 200_000] * 3, "large reads")
@@ -237,8 +241,11 @@ def reply_once(nodes: Nodes) -> None:
     replies = nodes.send([("MULTI",), *reads, ("CONFIG", "SET", "hz", 10), *reads, ("EXEC",)])[-1]
     expect(is_refusal(replies[2]) and replies[0] == [bytes(MB)] * count, True, "only the second read is refused")
     nodes.call("SET", "short", bytes(100))
-    expect(is_refusal(nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 200), ("EXEC",)])[-1]), True,
-           "a refusal of many short replies")
+    replies = nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 200), ("EXEC",)])
+    expect(any(map(is_refusal, replies)), True, "a refusal of a long queue or its replies")
+    nodes.call("SET", "short", bytes(120))  # The queue fits, but not the replies.
+    reply = nodes.send([("MULTI",), *[("GET", "short")] * (nodes.bytes // 260), ("EXEC",)])[-1]
+    expect(is_refusal(reply), True, f"a refusal of many short replies, but {str(reply)[:80]}")
 
 
 def reply_through_a_follower(nodes: Nodes) -> None:
@@ -366,8 +373,8 @@ def read_what_the_transaction_makes(nodes: Nodes) -> None:
         "XREAD": [("XREAD", "STREAMS", "stream", 0)] * count,
     }
     for name, commands in forms.items():
-        reply = nodes.send([("MULTI",), ("DEL", "a", "b", "c", "kept"), *commands, ("EXEC",)])[-1]
-        expect(is_refusal(reply), True, f"EXEC with {name} gives {str(reply)[:80]}")
+        replies = nodes.send([("MULTI",), ("DEL", "a", "b", "c", "kept"), *commands, ("EXEC",)])
+        expect(any(map(is_refusal, replies)), True, f"EXEC with {name} gives {str(replies[-1])[:80]}")
         expect(nodes.run([("EXISTS", "kept", "{r}old"), ("EXISTS", "{r}new", "list", "text")]), [2, 0], f"after {name}")
 
 
@@ -464,7 +471,7 @@ def replay_shifting_sizes(nodes: Nodes) -> None:
     for size in 800, 3400, 1700:
         chance.shuffle(keys)
         nodes.run([("DEL", keys.pop()) for _ in range(len(keys) // 2)])
-        while int(nodes.servers[-1].info("memory")["used_memory_dataset"]) < nodes.bytes * 0.48:
+        while nodes.fill_level() < 0.85:
             keys += [f"{size}:{len(keys) + number}" for number in range(50)]
             nodes.run([("SET", key, bytes(chance.randint(size // 4, size * 7 // 4))) for key in keys[-50:]])
     expect(nodes.run([("SET", "mark", 0), ("WAIT", 2, 60_000)])[1], 2, "the followers that have the whole log")
@@ -481,7 +488,7 @@ def replay_shifting_sizes(nodes: Nodes) -> None:
 
 def write_beside_a_small_follower(nodes: Nodes) -> None:
     nodes.call("SET", "page", bytes(8000))
-    nodes.copy("page", nodes.bytes // 2 // 8000, batch=100)
+    nodes.copy("page", nodes.bytes // 3 // 8000, batch=100)
     follower = nodes.follower()
     follower.kill()
     limit_file_of(follower).write_text(str(nodes.bytes // 2))

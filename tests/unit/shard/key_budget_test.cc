@@ -172,10 +172,10 @@ TEST_CASE("key budget: it stays while values are being loaded, copied or freed")
 
 TEST_CASE("key budget: the pool grows for the longest element") {
   ModelProcess process;
-  process.sample.record_bytes = 70 * kMb;
+  process.sample.record_bytes = 40 * kMb;
   process.Run(1);
   CHECK(process.budget.bytes() == 400 * kMb);
-  process.sample.record_bytes = 95 * kMb;
+  process.sample.record_bytes = 60 * kMb;
   process.Run(1);
   CHECK(process.budget.bytes() == 380 * kMb);
 }
