@@ -137,11 +137,10 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
   budget_.Update(sample);
   PublishBudget(sample, written);
   PublishWork(sample);
+  // The pool of an overfull store ends above the limit, and what it grants is no excess.
+  const MemoryParts applied{.limit = shared.memory.pool.state().limit_bytes, .pool = parts.pool};
   // Pressure slows reading, which would keep the sockets full.
-  const MemoryPressure pressure = parts.PressureOf(without_sockets, reserved.work);
-  // The pool of an overfull store lies above the limit. What it has granted is no excess.
-  const bool is_in_pool = without_sockets <= shared.memory.pool.state().limit_bytes;
-  shared.memory.pressure = is_in_pool ? std::min(pressure, MemoryPressure::kCritical) : pressure;
+  shared.memory.pressure = applied.PressureOf(without_sockets, reserved.work);
   const uint64_t wanted = awaited.bytes + MostOverShards(shards_, &ShardMemory::leader_work_bytes);
   demand_ = parts.PressureOf(resident + wanted, wanted == 0 ? reserved.work : 0);
 
