@@ -27,7 +27,7 @@ std::span<const SettingTopic> SettingTopics() {
 }
 
 std::span<const Setting> AllSettings() {
-  static const std::vector<Setting> kAll = [] {
+  static const std::vector<Setting> kSettings = [] {
     std::vector<Setting> all;
     for (const SettingTopic& topic : SettingTopics()) {
       all.insert(all.end(), topic.settings.begin(), topic.settings.end());
@@ -37,7 +37,7 @@ std::span<const Setting> AllSettings() {
     all.insert(all.end(), removed.begin(), removed.end());
     return all;
   }();
-  return kAll;
+  return kSettings;
 }
 
 bool IsClusterSetting(const Setting& setting) {
