@@ -54,7 +54,7 @@ class MemoryBudget {
     bool waits;         // The caller will ask again, so room may be made for it.
   };
   struct State {
-    size_t limit_bytes = SIZE_MAX;  // Of the whole process.
+    size_t limit_bytes = SIZE_MAX;  // Of the whole process; higher while a store is overfull.
     size_t pool_bytes = 0;          // What clients' work can have however full the process is.
     size_t reserved_bytes = 0;
     bool is_awaited = false;  // Some work is waiting for memory.
