@@ -189,14 +189,21 @@ void Clients::OnSecond() {
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });
 }
 
-// Granted replies may pass the limit by a little, until they have been sent.
+// Granted replies may pass the limit by a little, until they have been sent. The grace begins with
+// a measurement, so that a stall of this thread before it does not use it up.
 bool Clients::StaysOverLimit() {
   constexpr uint64_t kGraceMs = 2000;
   constexpr uint64_t kShortGraceMs = 100;  // A client that reads frees its memory meanwhile.
   const MemoryPressure pressure = loop_.shared().memory.pressure;
-  if (pressure < MemoryPressure::kOver) within_limit_ms_ = loop_.monotonic_ms();
-  return loop_.monotonic_ms() >
-         within_limit_ms_ + (pressure == MemoryPressure::kExhausted ? kShortGraceMs : kGraceMs);
+  const uint64_t now_ms = loop_.monotonic_ms();
+  const auto lasts = [now_ms](bool holds, std::optional<uint64_t>& since_ms, uint64_t grace_ms) {
+    since_ms = holds ? std::optional(since_ms.value_or(now_ms)) : std::nullopt;
+    return since_ms && now_ms > *since_ms + grace_ms;
+  };
+  const bool is_over = lasts(pressure >= MemoryPressure::kOver, over_since_ms_, kGraceMs);
+  const bool is_exhausted =
+      lasts(pressure == MemoryPressure::kExhausted, exhausted_since_ms_, kShortGraceMs);
+  return is_over || is_exhausted;
 }
 
 void Clients::LimitMemory() {

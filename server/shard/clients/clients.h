@@ -116,10 +116,11 @@ class Clients final : public SessionOwner, public ClientsApi {
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;
-  std::deque<uint64_t> throttled_;  // See Connection::OnReceived.
-  std::vector<char> busy_buffer_;   // The loop's read buffer holds the script's arguments.
-  size_t socket_share_bytes_ = 0;   // See Connection::LimitBuffers.
-  uint64_t within_limit_ms_ = 0;    // When the process was last within maxmemory-process.
+  std::deque<uint64_t> throttled_;         // See Connection::OnReceived.
+  std::vector<char> busy_buffer_;          // The loop's read buffer holds the script's arguments.
+  size_t socket_share_bytes_ = 0;          // See Connection::LimitBuffers.
+  std::optional<uint64_t> over_since_ms_;  // See MemoryPressure, also for the next.
+  std::optional<uint64_t> exhausted_since_ms_;
 };
 
 }  // namespace server
