@@ -230,21 +230,6 @@ bool ReturnsValues(const KeyUse& use) {
                                  : use.command.Has(kRead);
 }
 
-size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work) {
-  if (!keyspace.has_values_to_load()) return 0;
-  size_t bytes = 0;
-  std::unordered_set<const storage::ItemHead*> seen;
-  for (const auto* list : {&work.commands, &work.effects}) {
-    for (const StoredCommand& command : *list) {
-      ForEachValueToLoad(keyspace, {*command.row(), command.views(), command.database},
-                         [&](const storage::ItemHead& item) {
-                           if (seen.insert(&item).second) bytes += item.full_bytes();
-                         });
-    }
-  }
-  return bytes;
-}
-
 // Finds the replies that need a dry run. A fast command on keys that stay small does not.
 class ReplyBounds {
  public:
@@ -389,6 +374,21 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
   return {.status = StepReply::Status::kFailed,
           .error = resp::LackError(
               environment.memory.PlanRetry({.needed_bytes = copier.needed_bytes()}))};
+}
+
+size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work) {
+  if (!keyspace.has_values_to_load()) return 0;
+  size_t bytes = 0;
+  std::unordered_set<const storage::ItemHead*> seen;
+  for (const auto* list : {&work.commands, &work.effects}) {
+    for (const StoredCommand& command : *list) {
+      ForEachValueToLoad(keyspace, {*command.row(), command.views(), command.database},
+                         [&](const storage::ItemHead& item) {
+                           if (seen.insert(&item).second) bytes += item.full_bytes();
+                         });
+    }
+  }
+  return bytes;
 }
 
 size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work) {

@@ -17,6 +17,8 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
                                  size_t reserved_bytes);
 
+// What RunWork takes for cold and compressed values.
+size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work);
 // Estimates what RunWork takes for cold values and replies.
 size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& work);
 

@@ -73,6 +73,16 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   return {};
 }
 
+// Only the leader that has prepared the work has reserved its memory. A successor may have to run
+// the shares of several partitions, so each waits until the values of the others are on disk.
+bool MustAwaitMemory(Partition& partition, const LockHolder& holder) {
+  const size_t bytes = BytesToLoad(partition.keyspace(), holder.work);
+  const size_t reserved_bytes = holder.work_memory.bytes();
+  return bytes > reserved_bytes + base::kUnreservedBytes &&
+         partition.options().memory.AwaitRoom(base::MemoryUse::kReplica, bytes - reserved_bytes) ==
+             base::Grant::kLater;
+}
+
 // A move of slots and a stream for Redis replicas read whole effects from the entries.
 bool IsWorthBorrowing(Partition& partition, const Work& work) {
   CommandServices& services = partition.services();
@@ -268,6 +278,7 @@ StepReply Participant::Finish(const StepRequest& request) {
   const TransactionId& id = request.id;
   LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
+  if (MustAwaitMemory(partition_, *holder)) return {.status = StepReply::Status::kFailed};
   const uint64_t ticket = holder->ticket;
   std::vector<uint32_t> outlasted = request.prepared;
   if (!holder->awaited.empty()) outlasted.clear();
