@@ -138,7 +138,7 @@ uint64_t MemoryLimit::GrowthMax(uint64_t budget, uint64_t free_bytes) const {
   if (budget == UINT64_MAX || IsMaxmemory(budget, settings)) return UINT64_MAX;
   if (settings.maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
       settings.tiering != TieringMode::kYes)
-    return free_bytes + budget / 64;
+    return free_bytes + MemoryParts::Of(budget, /*pool=*/0).overfill();
   // This node's own reservation is more exact, so the bound is for smaller peers.
   return loop_.state().clustered() ? std::max(budget, StorableOnAllNodes(loop_)) : UINT64_MAX;
 }

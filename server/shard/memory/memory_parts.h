@@ -33,6 +33,8 @@ struct MemoryParts {
   // The part of the pool that clients cannot take: for applying the log, and for checkpoints.
   uint64_t upkeep() const { return pool / 16; }
   uint64_t work() const { return pool - upkeep(); }
+  // How far a store's keys may pass their part with writes that Redis allows on a full server.
+  uint64_t overfill() const { return pool / 4; }
   // The largest request or reply that always finds room, with its four copies and their buffers.
   uint64_t request_max() const { return pool / 19 * 4; }
   // The lowest budget for keys. If less is left, something else has taken the memory. Evicting more

@@ -177,7 +177,7 @@ uint64_t WorkPool::KeptFrom(MemoryUse use) const {
   if (use != MemoryUse::kData || contents_.evicts) return parts_.upkeep();
   // The partitions keep their keys out of the pool. This bound is for what they do not see grow,
   // and it allows for the copies of a write, which a measurement cannot tell from its keys.
-  const uint64_t kept = ceiling_ - parts_.limit + parts_.pool - parts_.pool / 4;
+  const uint64_t kept = ceiling_ - parts_.limit + parts_.pool - parts_.overfill();
   return std::max(parts_.upkeep(), Excess(kept, contents_.droppable_bytes));
 }
 

@@ -216,9 +216,20 @@ def pause_during_a_reply(nodes: PromisedNodes) -> None:
         expect(client.read(), [bytes(100_000)] * len(keys), "the reply")
 
 
+def give_all_keys_a_deadline(nodes: PromisedNodes) -> None:
+    """The usual advice for a store that sessions without deadlines have filled."""
+    batches = []
+    for first in itertools.count(step=500):
+        batches.append([f"session:{first + number:08}" for number in range(500)])
+        if is_refusal(nodes.send([("SET", key, bytes(995)) for key in batches[-1]])[-1]):
+            break
+    for keys in batches:
+        nodes.run([("EXPIRE", key, 3600) for key in keys])
+
+
 CASES: dict[str, Callable[[PromisedNodes], None]] = {
     "read": read_and_run, "take": take, "write": write, "side_by_side": work_side_by_side, "too_large": exceed_the_pool,
-    "union": unite_large_sets, "pause": pause_during_a_reply,
+    "union": unite_large_sets, "pause": pause_during_a_reply, "deadlines": give_all_keys_a_deadline,
 }
 
 
@@ -233,7 +244,7 @@ def main() -> int:
     is_cache = options.profile == "cache"
     shape = {"view": "one-redis", "partitions": options.partitions, "serves": ["http"]} if options.partitions else {}
     for name in options.cases:
-        if name == "union" and not is_cache:
+        if name == ("deadlines" if is_cache else "union"):
             continue
         began = time.monotonic()
         try:
