@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/keyspace/allocation.h"
 #include "tests/simulation/workloads/client.h"
 #include "tests/simulation/workloads/wire.h"
 #include "tests/simulation/workloads/workloads.h"
@@ -73,7 +74,10 @@ class FullNodeClient {
   explicit FullNodeClient(Stage& stage) : stage_(stage) { client_.timeout = 60 * kSecond; }
 
   void Run() {
-    AddPages(is_bounded_ ? kFullContainerBytes / 8 * 3
+    // A store counts each page with the size of its allocation.
+    const uint64_t stored_pages =
+        kFullContainerBytes / 8 * 3 / storage::AllocationBytes(page_bytes_);
+    AddPages(is_bounded_ ? stored_pages * page_bytes_
                          : kFullContainerBytes * (compresses_ ? 2 : 1));
     stage_.Sleep(2 * kSecond);
     for (int round = 0; round < 4; ++round) {
