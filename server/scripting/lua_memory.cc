@@ -16,7 +16,9 @@ void* LuaMemory::Allocate(void* self, void* block, size_t old_size, size_t size)
     return nullptr;
   }
   const bool may_fail = memory.limited_ && size > old_size;
-  void* moved = may_fail && !memory.MayGrow(old_size, size) ? nullptr : std::realloc(block, size);
+  void* moved = nullptr;
+  if (!may_fail || memory.MayGrow(old_size, size))
+    moved = block == nullptr ? std::malloc(size) : std::realloc(block, size);  // malloc is faster.
   if (moved == nullptr) {
     if (!may_fail) std::abort();  // Like every other allocation in this process.
     memory.has_refused_ = true;

@@ -22,12 +22,14 @@ constexpr size_t kPieceBytes = 16 << 20;
 // A batch reserves the size of the last one, up to this. A smaller entry keeps the unused space.
 constexpr size_t kExpectedBytesMax = 64 << 10;
 
-void AppendDecimal(std::string& out, char sigil, size_t value) {
-  char line[24] = {sigil};
-  char* end = std::to_chars(line + 1, line + sizeof line - 2, value).ptr;
-  *end++ = '\r';
-  *end++ = '\n';
-  out.append(line, static_cast<size_t>(end - line));
+char* PutLineEnd(char* at) { return std::copy_n("\r\n", 2, at); }
+
+char* PutLength(char sigil, size_t length, char* at) {
+  constexpr size_t kDigitsMax = 20;
+  *at++ = sigil;
+  if (length >= 10) return PutLineEnd(std::to_chars(at, at + kDigitsMax, length).ptr);
+  *at++ = static_cast<char>('0' + length);
+  return PutLineEnd(at);
 }
 
 // Logged commands have already passed the client limits.
@@ -89,14 +91,15 @@ void EffectBatch::AddRaw(int database, std::string_view resp_command, int64_t no
 }
 
 void EffectBatch::AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms) {
-  BeginEffect(database, EffectBytesMax(args), now_ms);  // The size is corrected below.
+  const size_t size_max = EffectBytesMax(args) - kEffectHeaderBytesMax;
+  BeginEffect(database, size_max, now_ms);  // The size is corrected below.
   const size_t start = bytes_.size();
-  AppendDecimal(bytes_, '*', args.size());
-  for (const std::string_view arg : args) {
-    AppendDecimal(bytes_, '$', arg.size());
-    bytes_.append(arg);
-    bytes_.append("\r\n", 2);
-  }
+  bytes_.resize_and_overwrite(start + size_max, [&](char* bytes, size_t) {
+    char* at = PutLength('*', args.size(), bytes + start);
+    for (const std::string_view arg : args)
+      at = PutLineEnd(std::ranges::copy(arg, PutLength('$', arg.size(), at)).out);
+    return static_cast<size_t>(at - bytes);
+  });
   const size_t size = bytes_.size() - start;
   assert(size <= std::numeric_limits<uint32_t>::max());
   const auto size32 = static_cast<uint32_t>(size);
