@@ -191,7 +191,7 @@ class Bench:
                                     CCACHE_NOHASHDIR="1")
         build = os.path.join(directory, "build", options.preset)
         self.programs = {kind: os.path.join(build, PROGRAMS.get(kind, f"tests/{kind}_test")) for kind in kinds}
-        self.run_quietly(["cmake", "--preset", options.preset])
+        self.run_quietly(["cmake", "--preset", options.preset, "-DCMAKE_COMPILE_WARNING_AS_ERROR=OFF"])
         self.run_quietly(["cmake", "--build", build, f"-j{options.jobs}", "--target",
                           *(os.path.basename(program) for program in self.programs.values()),
                           *(CAMPAIGN_TOOLS if "campaign" in kinds else ())])
