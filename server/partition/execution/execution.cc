@@ -159,8 +159,8 @@ bool MayPreserve(const Request& request, const storage::Keyspace& keyspace,
   const size_t overhead =
       request.command->Has(kPacks) ? 0 : request.args.size() * kElementOverheadBytes;
   if (environment_.applying || bytes + overhead <= base::kUnreservedBytes) return {};
-  const bool fits = ReplicasMayHold(bytes + overhead) &&
-                    base::MayAllocate(environment_.memory, base::MemoryUse::kData, overhead);
+  if (!ReplicasMayHold(bytes + overhead)) return kOutOfMemoryError;  // A larger pool is no help.
+  const bool fits = base::MayAllocate(environment_.memory, base::MemoryUse::kData, overhead);
   return fits ? "" : commands::kNoMemoryForCommand;
 }
 
