@@ -126,6 +126,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
                  SumOverShards(shards_, &ShardMemory::peer_bytes) +
                  shards_.Sum(&ShardStats::message_bytes) + resident - without_sockets,
       .reserved = reserved.work,
+      .unwritten = reserved.unwritten,
       .record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes),
       .is_in_transit = is_copying || shared.lazy_free.pending() != 0,
       .is_replaying = IsReplaying(resident <= parts.limit),
@@ -174,7 +175,8 @@ void MemoryWatch::PublishBudget(const KeyBudget::Sample& sample, uint64_t writte
                     .data_bytes = sample.data,
                     .droppable_bytes = can_shrink ? movable : 0,
                     .unreserved_bytes = Excess(sample.resident, lasting + written_bytes),
-                    .evicts = may_evict && can_shrink}});
+                    .evicts = may_evict && can_shrink,
+                    .is_rebuilding = SumOverShards(shards_, &ShardMemory::rebuilding) != 0}});
 }
 
 // Every change is sent to all nodes, so the figure is coarse. It stays while the work's entry or

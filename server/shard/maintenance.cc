@@ -157,6 +157,7 @@ void Maintenance::PublishMemory() {
   uint64_t data_bytes = 0;
   uint64_t log_bytes = 0;
   uint64_t copying = 0;
+  uint64_t rebuilding = 0;
   uint64_t replaying = 0;
   uint64_t leader_work_bytes = 0;
   size_t record_bytes = 0;
@@ -167,6 +168,7 @@ void Maintenance::PublishMemory() {
     record_bytes = std::max(record_bytes, host->keyspace().record_memory().to_read);
     if (host->partition().started()) {
       log_bytes += host->core().log().window_bytes();
+      rebuilding += host->state().replica().rebuilding() ? 1 : 0;
       replaying += host->state().replica().applies_from_disk() ? 1 : 0;
     }
     // Checkpoints are suspended while Redis's data is being loaded.
@@ -178,6 +180,7 @@ void Maintenance::PublishMemory() {
   gauges_.data_bytes.Set(data_bytes);
   gauges_.log_bytes.Set(log_bytes);
   gauges_.copying.Set(copying);
+  gauges_.rebuilding.Set(rebuilding);
   gauges_.replaying.Set(replaying);
   gauges_.leader_work_bytes.Set(leader_work_bytes);
   gauges_.record_bytes.Set(record_bytes);

@@ -31,12 +31,13 @@ void KeyBudget::Update(const Sample& sample) {
   const uint64_t pool = std::max(parts.pool, sample.record_bytes + parts.pool / 2);
   part_bytes_ = std::max(Excess(parts.limit, pool + program_bytes()), parts.keys_min());
 
-  // Work beyond the pool has borrowed what the keys did not use, so they cannot grow into that.
-  // Only work without a reservation can take more. It evicts once it endangers the process.
+  // Work beyond the pool has borrowed what the keys did not use, so they cannot grow into that. It
+  // is measured, because reservations overlap and their sum may exceed the free memory. The pool
+  // grants nothing in the overrun, so only work without a reservation can displace keys.
   const bool is_measurable = !sample.is_in_transit && !sample.is_replaying;
-  const uint64_t measured =
-      Excess(sample.resident, sample.data + sample.holes + program_bytes() + parts.overrun());
-  const uint64_t borrowed = Excess(std::max(sample.reserved, is_measurable ? measured : 0), pool);
+  const uint64_t work = Excess(sample.resident + std::min(sample.unwritten, sample.reserved),
+                               sample.data + sample.holes + program_bytes() + parts.overrun());
+  const uint64_t borrowed = Excess(is_measurable ? work : std::min(work, sample.reserved), pool);
   const uint64_t left = Excess(part_bytes_, std::max(borrowed, sample.evicted_bytes));
   bytes_ = std::max(left, parts.keys_min());
   resident_bytes_ = std::clamp<uint64_t>(Excess(part_bytes_, sample.dropped_bytes), 1, bytes_);

@@ -26,11 +26,12 @@ class KeyBudget {
   struct Sample {
     uint64_t now_ms = 0;
     MemoryParts parts;
-    uint64_t resident = 0;  // Without free pages that are yet to return to the system.
-    uint64_t data = 0;      // Keys and values.
-    uint64_t holes = 0;     // What defragmentation can close.
-    uint64_t buffers = 0;   // Resident work of a known size: reservations, log, clients and peers.
-    uint64_t reserved = 0;  // For clients' work, written or not.
+    uint64_t resident = 0;   // Without free pages that are yet to return to the system.
+    uint64_t data = 0;       // Keys and values.
+    uint64_t holes = 0;      // What defragmentation can close.
+    uint64_t buffers = 0;    // Resident work of a known size: reservations, log, clients and peers.
+    uint64_t reserved = 0;   // For clients' work, written or not.
+    uint64_t unwritten = 0;  // Reserved, and not resident yet.
     uint64_t record_bytes = 0;  // What must stay free for the longest element.
     // Values are in memory that `data` lacks: a checkpoint is being loaded or keeps their old
     // versions, or they are being freed. Eviction would not help.

@@ -43,6 +43,7 @@ struct ShardMemory {
   Counter record_bytes;       // What must stay free for its long elements (storage::RecordMemory).
   Counter leader_work_bytes;  // The largest MemoryShares::work_bytes of its replicas' leaders.
   Counter copying;            // Partitions that write or load a checkpoint.
+  Counter rebuilding;         // Partitions that have dropped their keys, and will get them back.
   Counter replaying;          // Partitions that apply their log from disk.
   Counter placed_bytes;       // See storage::TierTally, also for the next six.
   Counter unplaced_bytes;

@@ -124,7 +124,10 @@ size_t WorkPool::PlanRetry(const base::MemoryLack& lack) {
 
 bool WorkPool::Fits(const Request& request) {
   // A script takes its copies only when it runs. Too many admitted ones would wait for each other.
-  const uint64_t lasting = contents_.program_bytes + contents_.data_bytes + parts_.upkeep();
+  // Nor may they take the room of keys that will return, or the leader would evict those.
+  const uint64_t key_bytes =
+      std::max(contents_.data_bytes, contents_.is_rebuilding ? contents_.key_part_bytes : 0);
+  const uint64_t lasting = contents_.program_bytes + key_bytes + parts_.upkeep();
   if (IsRequest(request.use) && totals_.requests > request.held_bytes &&
       totals_.requests + request.bytes > Excess(ceiling_, lasting))
     return false;

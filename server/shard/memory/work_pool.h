@@ -29,6 +29,7 @@ class WorkPool : public base::MemoryBudget {
     uint64_t droppable_bytes = 0;   // The part of the data that is on disk too, or soon will be.
     uint64_t unreserved_bytes = 0;  // Work that holds no reservation.
     bool evicts = false;
+    bool is_rebuilding = false;  // Keys are missing from the data, and will return.
   };
   struct Conditions {
     uint64_t now_ms = 0;

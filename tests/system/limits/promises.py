@@ -169,6 +169,21 @@ def work_side_by_side(nodes: PromisedNodes) -> None:
         nodes.expect_no_eviction(lambda: list(pool.map(run, range(27))))
 
 
+def overwrite_in_a_crowd(nodes: PromisedNodes) -> None:
+    """The requests are larger than a node together, but the keys do not grow."""
+    value = bytes(MB)
+    nodes.run([("SET", key, value) for key in ["value", *range(16)]])
+    nodes.make_full()
+    if not nodes.is_cache:
+        nodes.call("DEL", *range(16))
+        wait_until(lambda: nodes.send([("SET", "value", value)]) == ["OK"], nodes.options.timeout, "there is room")
+
+    def run(number: int) -> None:
+        expect(nodes.through(nodes.servers[number % len(nodes.servers)], [("SET", "value", value)]), "OK", "SET")
+    with concurrent.futures.ThreadPoolExecutor(150) as pool:
+        nodes.expect_no_eviction(lambda: list(pool.map(run, range(nodes.options.limit_mb))), len(value))
+
+
 def exceed_the_pool(nodes: PromisedNodes) -> None:
     pool_bytes = int(nodes.servers[-1].info("memory")["maxmemory_work"])
     nodes.run([("SET", "{a}kept", 1), ("SET", "{a}value", bytes(MB))])
@@ -230,6 +245,7 @@ def give_all_keys_a_deadline(nodes: PromisedNodes) -> None:
 CASES: dict[str, Callable[[PromisedNodes], None]] = {
     "read": read_and_run, "take": take, "write": write, "side_by_side": work_side_by_side, "too_large": exceed_the_pool,
     "union": unite_large_sets, "pause": pause_during_a_reply, "deadlines": give_all_keys_a_deadline,
+    "crowd": overwrite_in_a_crowd,
 }
 
 

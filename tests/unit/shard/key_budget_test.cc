@@ -97,6 +97,17 @@ TEST_CASE("key budget: work within the pool evicts nothing, however long it last
   CHECK(process.sample.data == 400 * kMb);
 }
 
+TEST_CASE("key budget: reservations that overlap evict nothing") {
+  ModelProcess process;
+  process.sample.buffers = 50 * kMb;
+  process.sample.unwritten = 25 * kMb;
+  process.sample.reserved = 140 * kMb;
+  process.Run(100);
+  process.sample.is_in_transit = true;
+  process.Run(100);
+  CHECK(process.sample.data == 400 * kMb);
+}
+
 TEST_CASE("key budget: passing work without a reservation evicts nothing") {
   ModelProcess process;
   for (int round = 0; round < 20; ++round) {
@@ -111,9 +122,9 @@ TEST_CASE("key budget: passing work without a reservation evicts nothing") {
 TEST_CASE("key budget: keys do not grow into what work has borrowed") {
   ModelProcess process;
   process.sample.data = 100 * kMb;
-  process.sample.reserved = 280 * kMb;
+  process.sample.reserved = process.sample.unwritten = 280 * kMb;
   process.Run(1);
-  CHECK(process.budget.bytes() == 200 * kMb);
+  CHECK(process.budget.bytes() == 200 * kMb + process.sample.parts.overrun());
   CHECK(process.budget.part_bytes() == 400 * kMb);
 }
 

@@ -31,6 +31,7 @@ struct FullProcess {
                  .data = data,
                  .buffers = work,
                  .reserved = totals.work,
+                 .unwritten = totals.unwritten,
                  .evicted_bytes = pool.awaited().evicted_bytes,
                  .dropped_bytes = pool.awaited().dropped_bytes});
     if (kind == Kind::kCache) data = std::min(data, keys.bytes());
@@ -43,7 +44,8 @@ struct FullProcess {
                               .data_bytes = data,
                               .droppable_bytes = kind == Kind::kTieredStore ? data - 50 * kUnit : 0,
                               .unreserved_bytes = Excess(work, written),
-                              .evicts = kind == Kind::kCache}});
+                              .evicts = kind == Kind::kCache,
+                              .is_rebuilding = is_rebuilding}});
   }
 
   Reservation Hold(MemoryUse use, uint64_t bytes) {
@@ -58,6 +60,7 @@ struct FullProcess {
   uint64_t data = 400 * kUnit;
   uint64_t work = 0;  // What is resident of it.
   uint64_t unpurged = 0;
+  bool is_rebuilding = false;
   KeyBudget keys;
   WorkPool pool{[this](uint64_t limit, bool purges) {
                   if (purges) unpurged = 0;
@@ -129,6 +132,18 @@ TEST_CASE("work pool: one request may borrow all that the keys do not use, and a
   while (crowd.emplace_back(store.pool, MemoryUse::kRequest).Grow(kUnit)) {
   }
   CHECK(store.pool.totals().held == 175 * kUnit);
+}
+
+TEST_CASE("work pool: a crowd does not borrow the room of keys that a snapshot will bring back") {
+  FullProcess process(Kind::kCache);
+  process.data = 0;
+  process.is_rebuilding = true;
+  process.Tick();
+  const Reservation first = process.Hold(MemoryUse::kWrite, 40 * kUnit);
+  const Reservation second = process.Hold(MemoryUse::kWrite, 30 * kUnit);
+  CHECK(Reservation(process.pool, MemoryUse::kWrite).GrowOrWait(10 * kUnit) == Grant::kLater);
+  process.Tick();
+  CHECK(process.keys.bytes() == 400 * kUnit);
 }
 
 TEST_CASE("work pool: new requests queue behind the work that has waited longest") {
