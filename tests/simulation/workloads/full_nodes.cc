@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -339,6 +340,7 @@ class FullNodeClient {
         {"EVAL", "for i = 1, 2000 do redis.call('XADD', KEYS[1], '*', 'n', i) end", "1", key});
     for (int group = 0; group < kGroups; ++group)
       client_.Insist({"XGROUP", "CREATE", key, std::to_string(group), "0"});
+    const auto kept_pages = std::ssize(pages_);
     for (uint64_t bytes = 0; bytes < kFullContainerBytes; bytes += page_bytes_) {
       if (IsError(client_.Call(NewPage()))) break;
     }
@@ -350,6 +352,9 @@ class FullNodeClient {
       if (!Succeeded(Pipeline(std::vector(20, read)))) break;
     }
     client_.Insist({"DEL", key});
+    // The run's last checks write, which a full store may refuse.
+    for (const std::string& page : std::span(pages_.begin() + kept_pages, pages_.end()))
+      client_.Insist({"DEL", page});
   }
 
   Stage& stage_;
