@@ -75,12 +75,13 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
 
 // Only the leader that has prepared the work has reserved its memory. A successor may have to run
 // the shares of several partitions, so each waits until the values of the others are on disk.
-bool MustAwaitMemory(Partition& partition, const LockHolder& holder) {
-  const size_t bytes = BytesToLoad(partition.keyspace(), holder.work);
-  const size_t reserved_bytes = holder.work_memory.bytes();
-  return bytes > reserved_bytes + base::kUnreservedBytes &&
-         partition.options().memory.AwaitRoom(base::MemoryUse::kReplica, bytes - reserved_bytes) ==
-             base::Grant::kLater;
+// Returns the bytes that it waits for, or 0. Work for which no wait can help must run anyway.
+size_t ReserveLoads(Partition& partition, const LockHolder& holder, base::Reservation& memory) {
+  size_t bytes = BytesToLoad(partition.keyspace(), holder.work);
+  bytes -= std::min(bytes, holder.work_memory.bytes());
+  const bool waits =
+      bytes > base::kUnreservedBytes && memory.GrowOrWait(bytes) == base::Grant::kLater;
+  return waits ? bytes : 0;
 }
 
 // A move of slots and a stream for Redis replicas read whole effects from the entries.
@@ -278,7 +279,9 @@ StepReply Participant::Finish(const StepRequest& request) {
   const TransactionId& id = request.id;
   LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
-  if (MustAwaitMemory(partition_, *holder)) return {.status = StepReply::Status::kFailed};
+  base::Reservation loads(partition_.options().memory, base::MemoryUse::kReplica);
+  if (const size_t wanted = ReserveLoads(partition_, *holder, loads); wanted != 0)
+    return {.status = StepReply::Status::kFailed, .error = resp::LackError(wanted)};
   const uint64_t ticket = holder->ticket;
   std::vector<uint32_t> outlasted = request.prepared;
   if (!holder->awaited.empty()) outlasted.clear();

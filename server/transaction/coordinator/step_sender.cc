@@ -86,7 +86,11 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
       if (wanted == 0) wanted = budget.PlanRetry({.needed_bytes = bytes});
       reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
     }
-    if (reply.status == StepReply::Status::kFailed && env_.time.slow_ms() < until_ms) {
+    // Decided work waits for memory as long as any other, or its reply would be lost.
+    const bool awaits_memory = !reply.error.empty() && until_ms != 0 && !round->may_refuse &&
+                               resp::WantedMemoryOf("-" + reply.error) != 0;
+    if (reply.status == StepReply::Status::kFailed &&
+        env_.time.slow_ms() < until_ms + (awaits_memory ? kRoomWaitMs : 0)) {
       return After(kResendAfterMs, [=, this] {
         SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);
       });

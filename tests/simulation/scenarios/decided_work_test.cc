@@ -12,6 +12,7 @@ struct LostFinishes final : NodeObserver {
         server::StepRequestOf(*step.command.call)->kind != server::StepRequest::Kind::kFinish)
       return true;
     partitions.insert(step.partition);
+    step.command.answer(server::Outcome::Of(server::Outcome::Status::kNotExecuted));
     return false;
   }
 
@@ -20,21 +21,24 @@ struct LostFinishes final : NodeObserver {
 };
 
 TEST_CASE("decided work: a new leader makes room before it loads the values of a transaction") {
-  constexpr int kPagesPerPartition = 110;  // A node has room for those of one partition.
+  const int kPagesPerPartition =
+      atoi(getenv("PAGES"));  // A node has room for those of one partition.
   LostFinishes lost;
   Plan plan{.traits = {"forwarding", "one-redis"},
             .partitions = 3,
-            .settings = {{"tiering", "yes"}, {"rdb-save", "no"}, {"election-timeout-ms", "3000"}}};
+            .settings = {{"tiering", "yes"}, {"rdb-save", "no"}, {"election-timeout-ms", "1500"}}};
   plan.hardware.container_bytes = 96 << 20;
   plan.hardware.program_bytes = 24 << 20;
   plan.limits = {.segment_bytes = 8 << 20};
   Fleet fleet(plan);
   fleet.Form();
-  Client client(fleet.cluster);
+  Client client(fleet.cluster, /*seat=*/1);
   Words keys;
   for (uint32_t partition = 0; partition < plan.partitions; ++partition) {
     const std::string tag = "{" + fleet.KeyOf(partition) + "}";
     client.Insist({"SET", tag, std::string(250'000, '\0')});
+    for (int page = 0; page < kPagesPerPartition; ++page)  // These keep the memory full.
+      client.Insist({"COPY", tag, tag + "other" + std::to_string(page)});
     for (int page = 0; page < kPagesPerPartition; ++page)
       client.Insist({"COPY", tag, keys.emplace_back(tag + std::to_string(page))});
   }
@@ -44,14 +48,16 @@ TEST_CASE("decided work: a new leader makes room before it loads the values of a
   std::vector<Words> commands = {{"MULTI"}};
   for (const std::string& key : keys) commands.push_back({"SETRANGE", key, "0", "+"});
   commands.push_back({"EXEC"});
-  client.timeout = 10 * kSecond;
-  (void)client.Pipeline(commands);
-  client.Disconnect();
-  REQUIRE(lost.partitions.size() >= 2);
-  const Seat killed = fleet.Leader(*lost.partitions.begin());
-  fleet.Kill({killed});
-  REQUIRE(fleet.Until([&] { return fleet.Leader(*lost.partitions.begin()) != 0; }));
+  std::vector<std::string> replies;
+  client.link()->Send(commands, [&](const auto& received) { replies = received; });
+  REQUIRE(fleet.Until([&] { return lost.partitions.size() >= 2; }));
+  const uint32_t moved = *std::ranges::find_if(
+      lost.partitions, [&](uint32_t each) { return fleet.Leader(each) != 1; });
+  fleet.Kill({fleet.Leader(moved)});
+  REQUIRE(fleet.Until([&] { return fleet.Leader(moved) != 0; }));
   lost.is_active = false;
+  REQUIRE(fleet.Until([&] { return !replies.empty(); }));
+  CHECK(replies.back().starts_with("*" + std::to_string(keys.size()) + "\r\n:250000\r\n"));
   for (const std::string& key : keys)
     REQUIRE(client.Insist({"GETRANGE", key, "0", "0"}).text == "+");
 }
