@@ -129,6 +129,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
       .unwritten = reserved.unwritten,
       .record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes),
       .is_in_transit = is_copying || shared.lazy_free.pending() != 0,
+      .is_store = config_.settings().maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
+                  config_.settings().tiering != TieringMode::kYes,
       .is_replaying = IsReplaying(resident <= parts.limit),
       .has_large_work = (awaited.bytes != 0 ? reserved.work : reserved.requests) > parts.upkeep(),
       .is_delayed = shards_[0].state().pause.active() ||

@@ -32,13 +32,17 @@ void KeyBudget::Update(const Sample& sample) {
   part_bytes_ = std::max(Excess(parts.limit, pool + program_bytes()), parts.keys_min());
 
   // Work beyond the pool has borrowed what the keys did not use, so they cannot grow into that. It
-  // is measured, because reservations overlap and their sum may exceed the free memory. The pool
-  // grants nothing in the overrun, so only work without a reservation can displace keys.
+  // is measured, because reservations overlap and their sum may exceed the free memory.
   const bool is_measurable = !sample.is_in_transit && !sample.is_replaying;
   const uint64_t work = Excess(sample.resident + std::min(sample.unwritten, sample.reserved),
-                               sample.data + sample.holes + program_bytes() + parts.overrun());
-  const uint64_t borrowed = Excess(is_measurable ? work : std::min(work, sample.reserved), pool);
-  const uint64_t left = Excess(part_bytes_, std::max(borrowed, sample.evicted_bytes));
+                               sample.data + sample.holes + program_bytes());
+  // A store's writes stop at half of its reserve, so it has that much to lend without an error.
+  const uint64_t lent = pool + (sample.is_store ? parts.overrun() : 0);
+  const uint64_t borrowed =
+      std::min(Excess(std::min(work, sample.reserved), lent), Excess(part_bytes_, sample.data));
+  // Only work without a reservation can take more. It evicts once it endangers the process.
+  const uint64_t excess = Excess(is_measurable ? work : 0, pool + parts.overrun());
+  const uint64_t left = Excess(part_bytes_, std::max({borrowed, excess, sample.evicted_bytes}));
   bytes_ = std::max(left, parts.keys_min());
   resident_bytes_ = std::clamp<uint64_t>(Excess(part_bytes_, sample.dropped_bytes), 1, bytes_);
   assert(bytes_ <= part_bytes_);

@@ -36,6 +36,7 @@ class KeyBudget {
     // Values are in memory that `data` lacks: a checkpoint is being loaded or keeps their old
     // versions, or they are being freed. Eviction would not help.
     bool is_in_transit = false;
+    bool is_store = false;        // Keys that have reached the budget make it refuse writes.
     bool is_replaying = false;    // That fragments the heap for a while. No leader must pay for it.
     bool has_large_work = false;  // It runs or waits, and the sizes of its copies are estimates.
     bool is_delayed = false;      // The keys can shrink once a pause or a checkpoint has ended.

@@ -374,7 +374,9 @@ def read_what_the_transaction_makes(nodes: Nodes) -> None:
     }
     for name, commands in forms.items():
         replies = nodes.send([("MULTI",), ("DEL", "a", "b", "c", "kept"), *commands, ("EXEC",)])
-        expect(any(map(is_refusal, replies)), True, f"EXEC with {name} gives {str(replies[-1])[:80]}")
+        # A full store may refuse the writes that add data already when they are queued.
+        refusable = replies if name in ("RPUSH", "APPEND") else replies[-1:]
+        expect(any(map(is_refusal, refusable)), True, f"EXEC with {name} gives {str(replies[-1])[:80]}")
         expect(nodes.run([("EXISTS", "kept", "{r}old"), ("EXISTS", "{r}new", "list", "text")]), [2, 0], f"after {name}")
 
 

@@ -124,8 +124,17 @@ TEST_CASE("key budget: keys do not grow into what work has borrowed") {
   process.sample.data = 100 * kMb;
   process.sample.reserved = process.sample.unwritten = 280 * kMb;
   process.Run(1);
-  CHECK(process.budget.bytes() == 200 * kMb + process.sample.parts.overrun());
+  CHECK(process.budget.bytes() == 200 * kMb);
   CHECK(process.budget.part_bytes() == 400 * kMb);
+}
+
+TEST_CASE("key budget: a full store keeps its reserve while work borrows the rest of it") {
+  ModelProcess process;
+  process.sample.is_store = true;
+  process.sample.data = 388 * kMb;
+  process.sample.reserved = process.sample.unwritten = 90 * kMb;
+  process.Run(1);
+  CHECK(process.budget.bytes() == 400 * kMb);
 }
 
 TEST_CASE("key budget: memory beyond the overrun evicts at once, and only the excess") {
