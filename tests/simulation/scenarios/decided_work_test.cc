@@ -21,8 +21,7 @@ struct LostFinishes final : NodeObserver {
 };
 
 TEST_CASE("decided work: a new leader makes room before it loads the values of a transaction") {
-  const int kPagesPerPartition =
-      atoi(getenv("PAGES"));  // A node has room for those of one partition.
+  constexpr int kPagesPerPartition = 100;  // A node has room for those of one partition.
   LostFinishes lost;
   Plan plan{.traits = {"forwarding", "one-redis"},
             .partitions = 3,
