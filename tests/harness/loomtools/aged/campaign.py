@@ -112,6 +112,7 @@ class Campaign:
                 work.run(scene)
             except (Finding, resp.ReplyError) as finding:
                 self.report(finding)
+                print(f"  keys and their limit in MB: {fleet.fill_levels()}")
             except Inconclusive as reason:
                 self.counts["inconclusive"] += 1
                 note = f": inconclusive: {reason}"

@@ -17,6 +17,7 @@ from .servers import Role
 from .values import MB, any_magnitude, often_large, promised_bytes
 
 CLIENTS_PER_MB = 8
+CONNECTION_BYTES = 16 << 10
 SMALL_WINDOW_BYTES = 4096
 WATCH_SECONDS = 0.25
 STALL_SECONDS = 0.1
@@ -114,7 +115,8 @@ class Crowd:
 
     def run(self, scene: Scene) -> None:
         peaks = [0]
-        scene.fleet.fill_up(free_bytes=3 * len(self.value))
+        # Connections take their memory from the keys, and a store that is too full refuses any SET.
+        scene.fleet.fill_up(free_bytes=3 * len(self.value) + self.writes * self.clients * CONNECTION_BYTES)
         outcomes = self._serve(scene.port, scene.timeout, lambda: peaks.append(unreclaimable_bytes(scene)),
                                lambda: None if self.writes else stall(scene))
         if wrong := [f"{count} clients {what}" for what, count in outcomes.items() if what not in ("right", "miss")]:

@@ -179,6 +179,11 @@ class Aged(Filled):
                 added += new
             client.call_all([("DEL", key) for key in added[:-(-free_bytes // BALLAST_BYTES)]])
 
+    def fill_levels(self) -> str:
+        found = [node.info("memory") for node in self.servers if node.is_running()]
+        return ", ".join(f"{int(each['process_memory_data']) / MB:.1f} of {int(each['maxmemory']) / MB:.1f}"
+                         for each in found)
+
     def drop_ballast(self) -> None:
         if not (self.may_evict or self.role.is_tiered):
             with resp.Connection(self.ports[0], timeout=START_SECONDS) as client:
