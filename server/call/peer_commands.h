@@ -70,11 +70,11 @@ inline constexpr Command kReplySize = {
 inline constexpr Command kAwaitedKeys = {
     "keys.awaited", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
-// Each carries a StepRequest, which Participant runs.
+// Each carries a StepRequest, which Participant runs, and then perhaps its WriteKind.
 inline constexpr Command kTransactionRead = {
-    "transaction.read", 2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+    "transaction.read", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 inline constexpr Command kTransactionWrite = {
-    "transaction.write", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+    "transaction.write", -2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 // Carries a SlotChunk.
 inline constexpr Command kSlotChunk = {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/system_random.h"
+#include "server/call/protocol_version.h"
 #include "server/cluster/peer/stand_in.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/shard/memory/memory_limit.h"
@@ -94,7 +95,9 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                [this] {
                  return (EventClassesOf(settings()) & static_cast<uint16_t>(KeyEvent::kKeyMiss)) !=
                         0;
-               }}),
+               },
+           .speaks_040 =
+               [this] { return loop_.state().topology->protocol_version <= kProtocolOf040; }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),

@@ -244,7 +244,8 @@ bool Execution::ReserveAllows(WriteKind kind, size_t request_bytes) {
 // A script or transaction is judged as a whole, before its first write.
 [[gnu::noinline]] void Execution::RunInReserve(const Request& request, Call& call) {
   const ReserveBounds& bounds = eviction_.allowance().reserve;
-  std::optional<WriteKind> kind = request.is_decided ? kAcrossPartitions : transaction_kind_;
+  std::optional<WriteKind> kind = transaction_kind_;
+  if (!kind && request.is_decided) kind = kUnknownWrite;
   if (!kind && script_ != nullptr) kind = KindOf(*script_->command, script_->args);
   if (!kind) {
     kind = KindOf(*request.command, request.args);

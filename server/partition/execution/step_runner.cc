@@ -67,15 +67,11 @@ std::string_view WhyTooLarge(const PartitionCall& call, const EffectSize& size,
 // Returns the kind of a transaction that the reserve of a store has room for.
 std::optional<WriteKind> AdmitToReserve(const PartitionCall& call, const EffectSize& size,
                                         Execution& execution) {
-  std::vector<WriteKind> kinds;
-  bool may_refuse = false;
-  for (const PartitionCall::Step& step : call.steps) {
-    if (step.command == nullptr || !step.command->Has(kWrite | kMayWrite)) continue;
-    kinds.push_back(KindOf(*step.command, ArgViews(step.args).span()));
-    may_refuse =
-        may_refuse || SharesReserve(*step.command) || step.command->Has(kMayWrite | kMayGrow);
-  }
-  const WriteKind kind = KindOfTransaction(std::move(kinds));
+  const bool may_refuse = std::ranges::any_of(call.steps, [](const PartitionCall::Step& step) {
+    return step.command != nullptr && step.command->Has(kWrite | kMayWrite) &&
+           (SharesReserve(*step.command) || step.command->Has(kMayWrite | kMayGrow));
+  });
+  const WriteKind kind = KindOf(call);
   if (may_refuse && !execution.ReserveAllows(kind, size.likely)) return std::nullopt;
   return kind;
 }
@@ -223,6 +219,15 @@ class StepRunner {
 };
 
 }  // namespace
+
+WriteKind KindOf(const PartitionCall& call) {
+  std::vector<WriteKind> kinds;
+  for (const PartitionCall::Step& step : call.steps) {
+    if (step.command != nullptr && step.command->Has(kWrite | kMayWrite))
+      kinds.push_back(KindOf(*step.command, ArgViews(step.args).span()));
+  }
+  return KindOfTransaction(std::move(kinds));
+}
 
 Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partition& partition,
              resp::Writer& writer, BlockRequest* block) {

@@ -14,4 +14,6 @@ Gate RunTransactionSteps(const PartitionCall& call, Partition& partition, std::s
 // Whether the caller must run the call under a Savepoint.
 bool NeedsSavepoint(const PartitionCall& call);
 
+WriteKind KindOf(const PartitionCall& call);  // See StoreReserve.
+
 }  // namespace server

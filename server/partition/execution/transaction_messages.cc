@@ -119,7 +119,12 @@ PartitionCall CallOf(const StepRequest& request) {
   std::string message = base::EncodeFields(request);
   if (request.kind == StepRequest::Kind::kCommitIf) base::PutFields(request.awaited, message);
   if (request.lock.staged) base::PutFields(*request.lock.staged, message);
-  return PeerCallOf(RowOfStep(request), message);
+  const Command& row = RowOfStep(request);
+  if (request.write_kind == kUnknownWrite) return PeerCallOf(row, message);
+  const std::string kind = base::EncodeFields(std::to_underlying(request.write_kind));
+  PartitionCall call;
+  call.steps.push_back({&row, {row.name, message, kind}, 0, {}});
+  return call;
 }
 
 std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
@@ -131,6 +136,8 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
   if (request.kind == StepRequest::Kind::kCommitIf) base::TakeFields(in, request.awaited);
   if (!in.AtEnd()) base::TakeFields(in, request.lock.staged.emplace());
   if (!in.AtEnd() || !IsValid(request) || step.command != &RowOfStep(request)) return std::nullopt;
+  if (step.args.size() > 2)
+    request.write_kind = WriteKind{base::DecodeFields<uint64_t>(step.args[2]).value_or(0)};
   return request;
 }
 

@@ -15,6 +15,7 @@
 #include "server/call/command.h"
 #include "server/call/key_event.h"
 #include "server/partition/execution/claims.h"
+#include "server/partition/execution/memory/store_reserve.h"
 #include "server/partition/execution/outcome.h"
 #include "storage/keyspace/item.h"
 
@@ -278,6 +279,8 @@ struct StepRequest {
   std::vector<uint32_t> prepared = {};
   std::vector<WritingPartition> awaited = {};  // For kCommitIf. It follows `Fields`.
   std::vector<TransactionId> forgotten = {};   // For kForget.
+  // For the steps that lock. It is a further argument of the call, which 0.4.0 must not get.
+  WriteKind write_kind = kUnknownWrite;
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.id, self.ticket, self.rank, self.lock_ttl_ms, self.lock,

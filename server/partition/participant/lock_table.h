@@ -47,6 +47,7 @@ struct LockHolder {
   uint32_t lock_ttl_ms = 0;
   std::vector<WatchToken> watches = {};
   Caller caller = {};
+  WriteKind write_kind = kUnknownWrite;
   Work work = {};           // Once it is prepared: a copy of what the ledger holds.
   uint64_t last_piece = 0;  // See StagedPiece::number.
   std::map<std::pair<int, std::string>, ValueInTransit> in_transit = {};

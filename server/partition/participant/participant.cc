@@ -148,7 +148,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   StepReply reply{.event_classes = partition_.notifier().event_classes()};
   // Admission may evict, so it precedes the check of the watched keys.
   if (wanted.claim.writes && partition_.CanPropose()) {
-    reply.error = MakeRoom(wanted.claim.keys.size());
+    reply.error = MakeRoom(wanted.claim.keys.size(), request.write_kind);
     if (!partition_.CanPropose()) return AbortedStep();  // The evictions have filled the log.
   }
   // As in Redis, an admitted command may exceed maxmemory. Its own pieces must not stop it.
@@ -171,13 +171,13 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
 }
 
 // Evicts as much as that many single writes would. Returns the refusal of a write, if any.
-std::string_view Participant::MakeRoom(size_t writes) {
+std::string_view Participant::MakeRoom(size_t writes, WriteKind kind) {
   Admission admission = Admission::kYes;
   do {
     admission = partition_.Admit(kGrowingWrite, /*stale=*/false, partition_.monotonic_ms());
   } while (admission == Admission::kYes && writes-- > 1 && partition_.eviction().over_memory());
   if (admission == Admission::kYes &&
-      !partition_.execution().ReserveAllows(kAcrossPartitions, /*request_bytes=*/0))
+      !partition_.execution().ReserveAllows(kind, /*request_bytes=*/0))
     return kOutOfMemoryError;
   return RefusalText(admission);
 }
@@ -200,7 +200,8 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .since_ms = partition_.monotonic_ms(),
                       .lock_ttl_ms = request.lock_ttl_ms,
                       .watches = request.lock.watches,
-                      .caller = call.caller},
+                      .caller = call.caller,
+                      .write_kind = request.write_kind},
                      term_);
 }
 
@@ -344,7 +345,9 @@ StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
   std::optional<ArgumentBorrower> borrower;
   if (holder.decider && IsWorthBorrowing(partition_, work))
     partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
+  partition_.execution().set_transaction_kind(holder.write_kind);
   StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes)};
+  partition_.execution().set_transaction_kind(std::nullopt);
   partition_.entry().set_borrower(nullptr);
   reply.hits = std::exchange(counts.hits, before.hits) - before.hits;
   reply.misses = std::exchange(counts.misses, before.misses) - before.misses;

@@ -51,7 +51,7 @@ class Participant {
 
  private:
   StepReply Lock(const StepRequest& request, const PartitionCall& call);
-  std::string_view MakeRoom(size_t writes);
+  std::string_view MakeRoom(size_t writes, WriteKind kind);
   LockHolder* Grant(const StepRequest& request, const PartitionCall& call);
   StepReply Read(const StepRequest& request, Gate& gate);
   StepReply Prepare(StepRequest request);

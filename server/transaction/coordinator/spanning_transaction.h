@@ -55,6 +55,7 @@ struct SpanningCall {
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
   // Optional. Each transaction that spans partitions adds this call's share of its steps.
   std::shared_ptr<double> steps = nullptr;
+  std::optional<WriteKind> write_kind = {};  // Set if `call` only stands for the real work.
 
   bool has_lost_client() const { return wait && wait->end.load() == KeyWait::End::kGone; }
 };
@@ -136,6 +137,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
   const uint64_t map_version_;
+  const WriteKind write_kind_;
   // All attempts share it, so a transaction that keeps losing its locks becomes the oldest, and
   // wins. A wrong clock changes only which transaction wins.
   const Rank rank_;

@@ -39,6 +39,18 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
   return std::make_shared<const PartitionCall>(std::move(call));
 }
 
+WriteKind CombinedPlan::FindWriteKind() const {
+  std::vector<WriteKind> kinds;
+  const Command* last = nullptr;  // Most pipelines repeat one command.
+  ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
+    const Command& command = run.CommandOf(portion);
+    if (!command.Has(kWrite) || &command == last) return;
+    last = &command;
+    kinds.push_back(KindOf(command, run.Read(portion).args));
+  });
+  return KindOfTransaction(std::move(kinds));
+}
+
 ByPartition<LockRequest> CombinedPlan::Begin() {
   ByPartition<LockRequest> locks;
   only_writes_ = true;

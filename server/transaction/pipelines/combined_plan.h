@@ -29,6 +29,7 @@ class CombinedPlan final : public Plan {
 
   // Stands for the runs in SpanningCall.
   std::shared_ptr<const PartitionCall> Describe() const;
+  WriteKind FindWriteKind() const;
   // Ends the round of each run. `outcome` is the transaction's.
   void End(const Outcome& outcome);
 

@@ -104,8 +104,10 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
     context_.sender.AwaitNextMap(version, {[plan] { plan->End(Outcome::Misrouted()); },
                                            [plan](const Outcome& error) { plan->End(error); }});
   };
-  std::make_shared<SpanningTransaction>(context_, SpanningCall{plan->Describe(), answer}, plan,
-                                        version)
+  std::make_shared<SpanningTransaction>(
+      context_,
+      SpanningCall{.call = plan->Describe(), .answer = answer, .write_kind = plan->FindWriteKind()},
+      plan, version)
       ->Attempt();
 }
 

@@ -154,6 +154,28 @@ TEST_CASE("full store: transactions across partitions leave room for other write
   CHECK(client.Call({"DEL", key(0, 0), key(1, 0)}).text == "2");
 }
 
+TEST_CASE("full store: a producer's work across partitions leaves room for that of a worker") {
+  Fleet fleet(FullStorePlan(3));
+  fleet.Form();
+  Client client(fleet.cluster);
+  const std::string page(2000, 'p');
+  const auto key = [&](uint32_t partition, int number) {
+    return "{" + fleet.KeyOf(partition) + "}" + std::to_string(number);
+  };
+  const auto push = [&](int number) {
+    return client.Pipeline({{"SET", key(0, number), page}, {"SET", key(1, number), page}})[1];
+  };
+  int added = 0;
+  for (int round = 0; round < 5; ++round) {  // The first refusal may come from an outdated plan.
+    while (!IsError(push(added))) REQUIRE(++added < 1000);
+    fleet.Run(kSecond);
+  }
+  const std::string take = "redis.call('SET', KEYS[1], 1) return redis.call('RPUSH', KEYS[2], 1)";
+  CHECK(client.Call({"EVAL", take, "2", key(0, -1), key(1, -1)}).text == "1");
+  CHECK(client.Pipeline({{"INCR", key(0, -2)}, {"INCR", key(1, -2)}})[1].text == "1");
+  CHECK(IsError(push(added)));
+}
+
 TEST_CASE("full store: a consumer group that does not acknowledge stops no other work") {
   Plan plan{.traits = {"forwarding", "one-redis"}, .partitions = 1};
   plan.hardware.container_bytes = 64 << 20;

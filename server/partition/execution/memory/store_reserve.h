@@ -21,8 +21,8 @@ namespace server {
 
 // A command, a script, a consumer group, or all transactions of the same commands.
 enum class WriteKind : uint64_t {};
-// All work across partitions, since a partition grants its locks before it knows the commands.
-inline constexpr WriteKind kAcrossPartitions{0};
+// Work across partitions whose kind is lost in a failover, or not sent in the protocol of 0.4.0.
+inline constexpr WriteKind kUnknownWrite{0};
 inline constexpr WriteKind kEnteringReserve{1};  // A transaction that has begun below the reserve.
 
 // RESTORE may take all of the reserve, so that a store can load its own backup.
