@@ -218,6 +218,7 @@ void Coordinator::CleanUp(uint32_t partition, const Overdue& transaction) {
 }
 
 void Coordinator::Tick() {
+  if (!spare_runs_.empty()) spare_runs_.pop_back();  // Those of a past crowd would displace keys.
   context_.sender.Tick();
   batcher_.Tick();
   for (const uint64_t id : alarms_.TakeDue(context_.env.time.monotonic_ms)) {

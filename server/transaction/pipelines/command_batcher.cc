@@ -336,6 +336,11 @@ void CommandBatcher::Abandon(raft::NodeId node) {
 }
 
 void CommandBatcher::Tick() {
+  if (!free_.empty()) {  // The buffers of a past crowd would displace keys.
+    CommandBatch& spare = *free_[++ticks_ % free_.size()];
+    std::string().swap(spare.commands);
+    spare.entries.shrink_to_fit();
+  }
   if (idle()) return;
   for (size_t slot = 0, end = batches_.size(); slot < end; ++slot) {
     CommandBatch& batch = batches_[slot];

@@ -85,6 +85,7 @@ class CommandBatcher {
   TransactionContext& context_;
   std::deque<CommandBatch> batches_;  // They are reused.
   std::vector<CommandBatch*> free_;
+  size_t ticks_ = 0;
   std::vector<CommandBatch*> unsent_;
   size_t first_open_ = 0;      // The earlier ones of unsent_ take no more commands.
   std::vector<Route> routes_;  // By 2 * partition + local.
