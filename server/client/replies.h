@@ -45,7 +45,8 @@ struct RequestId {
 class Replies {
  public:
   using Answer = std::function<void(std::string reply)>;
-  static constexpr size_t kLittleForwardedBytes = 16 << 10;  // Each session may have that much.
+  // Each session may have that much without asking. In a run, it takes over twice the memory.
+  static constexpr size_t kLittleForwardedBytes = 4 << 10;
 
   Replies(const SessionContext& context, Session& session, SessionStatus& status)
       : context_(context), session_(session), status_(status) {}
