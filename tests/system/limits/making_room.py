@@ -186,9 +186,9 @@ def add_deadlines(nodes: Nodes) -> None:
     nodes.call("EVAL", "for i = 1, 1000 do redis.call('xadd', KEYS[1], i .. '-0', 'n', 1) end", 1, "events")
     nodes.call("XGROUP", "CREATE", "events", "group", 0)
     key_bytes = int(nodes.servers[-1].info("memory")["maxmemory"])
-    batches = [range(first, first + 500) for first in range(0, key_bytes // 800, 500)]
+    batches = [range(first, first + 500) for first in range(0, key_bytes // 250, 500)]
     for keys in batches:
-        nodes.send([("SET", f"key:{key}", "v" * 500) for key in keys])
+        nodes.send([("SET", f"key:{key}", "v" * 100) for key in keys])
     nodes.fill_store("events")
     for keys in batches:
         if is_refusal(nodes.send([("EXPIRE", f"key:{key}", 3600) for key in keys])[-1]):
