@@ -26,6 +26,7 @@
 #include "server/partition/participant/dry_run.h"
 #include "server/partition/participant/trial_runner.h"
 #include "storage/keyspace/note_index.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_codec.h"
 
 namespace server {
@@ -398,7 +399,8 @@ size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& w
 // Admission has left room for a whole transaction in the entry, and Participant has checked the
 // memory limit before the decision. So no command is refused for its size.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
-                                 size_t reserved_bytes) {
+                                 size_t reserved_bytes, base::Reservation loads) {
+  const storage::ValueTier& tier = partition.keyspace().tier();
   CommandServices& services = partition.services();
   std::vector<std::string> replies;
   replies.reserve(work.commands.size());
@@ -418,7 +420,9 @@ std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder,
       if (request.command->Has(kWrite)) writer.NeverOverflow();
       writer.Grant(granted_bytes);
       const uint64_t began = ReadTicks();
+      const uint64_t loaded_before = tier.loaded_bytes();
       partition.Execute(request, writer);
+      loads.Settle(tier.loaded_bytes() - loaded_before);
       // The client of such work may have been told OK already.
       assert(reply == "+OK\r\n" || !RepliesOk(*request.command, args) || !OnlyRepliesOk(work));
       services.OnRan(request, ReadTicks() - began, /*is_nested=*/false);

@@ -14,8 +14,9 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
                      StepReply reply);
 
 // Returns the replies of the commands. `reserved_bytes` is what MemoryToRun has returned, or 0.
+// `loads` is reserved for cold values, and is settled as they arrive.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
-                                 size_t reserved_bytes);
+                                 size_t reserved_bytes, base::Reservation loads);
 
 // What RunWork takes for cold and compressed values.
 size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work);

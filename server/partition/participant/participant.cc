@@ -287,7 +287,7 @@ StepReply Participant::Finish(const StepRequest& request) {
   std::vector<uint32_t> outlasted = request.prepared;
   if (!holder->awaited.empty()) outlasted.clear();
   for (const WritingPartition& each : holder->awaited) outlasted.push_back(each.partition);
-  StepReply reply = RunAndRelease(*holder, holder->work);
+  StepReply reply = RunAndRelease(*holder, holder->work, std::move(loads));
   reply.ticket = ticket;  // It proves that the work has run; a repetition cannot tell.
   const bool keeps = !reply.replies.empty() || !outlasted.empty();
   keeps ? KeepOutcome(id, std::move(outlasted), reply) : ledger_.Erase(id);
@@ -336,7 +336,8 @@ void Participant::EndWatches(const std::vector<WatchToken>& watches) {
 }
 
 // The locks need not wait for the entry's commit: gates keep later commands from revealing it.
-StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
+StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work,
+                                     base::Reservation loads) {
   const size_t reserved_bytes = std::exchange(holder.work_memory, {}).bytes();
   // After a read, another partition may still abort, and the next attempt checks the watches again.
   if (work.writes()) EndWatches(holder.watches);
@@ -346,7 +347,7 @@ StepReply Participant::RunAndRelease(LockHolder& holder, const Work& work) {
   if (holder.decider && IsWorthBorrowing(partition_, work))
     partition_.entry().set_borrower(&borrower.emplace(holder.id, partition_.keyspace()));
   partition_.execution().set_transaction_kind(holder.write_kind);
-  StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes)};
+  StepReply reply{.replies = RunWork(partition_, holder, work, reserved_bytes, std::move(loads))};
   partition_.execution().set_transaction_kind(std::nullopt);
   partition_.entry().set_borrower(nullptr);
   reply.hits = std::exchange(counts.hits, before.hits) - before.hits;

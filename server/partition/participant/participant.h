@@ -64,7 +64,7 @@ class Participant {
   void Abort(const TransactionId& id);
   void Forget(const TransactionId& id);
   void EndWatches(const std::vector<WatchToken>& watches);
-  StepReply RunAndRelease(LockHolder& holder, const Work& work);
+  StepReply RunAndRelease(LockHolder& holder, const Work& work, base::Reservation loads = {});
   void KeepOutcome(const TransactionId& id, std::vector<uint32_t> prepared, const StepReply& reply);
   void KeepOutcome(const TransactionId& id, const LedgerRecord& record);
   StepReply RepeatOutcome(const TransactionId& id);

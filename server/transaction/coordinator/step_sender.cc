@@ -87,10 +87,10 @@ void StepSender::SendUntil(uint32_t partition, const Deferred& step, uint64_t un
       reply = DecodeStepReply(Outcome::Refused(resp::LackError(wanted)));
     }
     // Decided work waits for memory as long as any other, or its reply would be lost.
-    const bool awaits_memory = !reply.error.empty() && until_ms != 0 && !round->may_refuse &&
-                               resp::WantedMemoryOf("-" + reply.error) != 0;
+    if (!round->may_refuse && until_ms != 0 && resp::WantedMemoryOf("-" + reply.error) != 0)
+      round->extra_wait_ms = kRoomWaitMs;
     if (reply.status == StepReply::Status::kFailed &&
-        env_.time.slow_ms() < until_ms + (awaits_memory ? kRoomWaitMs : 0)) {
+        env_.time.slow_ms() < until_ms + round->extra_wait_ms) {
       return After(kResendAfterMs, [=, this] {
         SendUntil(partition, DeferredOf(*call, /*slot=*/0), until_ms, round);
       });

@@ -31,6 +31,7 @@ class StepSender {
     std::function<void(Replies)> done;
     Replies replies = {};
     bool may_refuse = false;
+    uint64_t extra_wait_ms = 0;  // Once a step has lacked memory.
     size_t joined_bytes = 0;  // The commands' replies so far, which are copied into the client's.
   };
 
