@@ -96,8 +96,11 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                  return (EventClassesOf(settings()) & static_cast<uint16_t>(KeyEvent::kKeyMiss)) !=
                         0;
                },
-           .speaks_040 =
-               [this] { return loop_.state().topology->protocol_version <= kProtocolOf040; }}),
+           .names_write_kinds =
+               [this] {
+                 return settings().maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
+                        loop_.state().topology->protocol_version > kProtocolOf040;
+               }}),
       clients_(loop_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),

@@ -54,8 +54,9 @@ struct CoordinatorEnvironment {
   std::function<bool(uint32_t partition)> may_restart_empty = nullptr;
   // Optional. Whether a read of an absent key causes a notification.
   std::function<bool()> notifies_misses = nullptr;
-  // Optional. Whether the cluster still uses the protocol of that release.
-  std::function<bool()> speaks_040 = nullptr;
+  // Optional. Whether steps name their WriteKind: the cluster is a store, and its protocol has
+  // that.
+  std::function<bool()> names_write_kinds = nullptr;
   JoinedKeys* joined = nullptr;  // Null unless the cluster learns which keys to keep together.
 
   uint32_t PartitionOf(std::string_view key) const { return map.OwnerOf(key); }

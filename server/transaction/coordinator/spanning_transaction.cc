@@ -37,10 +37,12 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       client_(std::move(call)),
       plan_(std::move(plan)),
       map_version_(map_version),
-      write_kind_(client_.write_kind ? *client_.write_kind : KindOf(*client_.call)),
       rank_{context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
-      lifetime_(client_.call->bytes(), context.usual_ms) {}
+      lifetime_(client_.call->bytes(), context.usual_ms) {
+  if (context.env.names_write_kinds && context.env.names_write_kinds())
+    write_kind_ = client_.write_kind ? *client_.write_kind : KindOf(*client_.call);
+}
 
 void SpanningTransaction::Attempt() {
   assert(!ended_);
@@ -391,7 +393,7 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
 
 PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
   request.rank = rank_;
-  if (context_.env.speaks_040 && !context_.env.speaks_040()) request.write_kind = write_kind_;
+  request.write_kind = write_kind_;
   request.lock_ttl_ms = static_cast<uint32_t>(LockTtlMs());
   shares_[partition].locks_end_ms = now_ms() + request.lock_ttl_ms;
   request.lock.claim.writes = client_.call->may_write();

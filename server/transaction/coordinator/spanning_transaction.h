@@ -137,7 +137,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   const SpanningCall client_;
   const std::shared_ptr<Plan> plan_;
   const uint64_t map_version_;
-  const WriteKind write_kind_;
+  WriteKind write_kind_ = kUnknownWrite;
   // All attempts share it, so a transaction that keeps losing its locks becomes the oldest, and
   // wins. A wrong clock changes only which transaction wins.
   const Rank rank_;

@@ -8,6 +8,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/call/replies_ok.h"
+#include "server/partition/execution/refusals.h"
 #include "server/transaction/coordinator/reply_probes.h"
 
 namespace server {
@@ -41,11 +42,11 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
 
 WriteKind CombinedPlan::FindWriteKind() const {
   std::vector<WriteKind> kinds;
-  const Command* last = nullptr;  // Most pipelines repeat one command.
+  std::vector<const Command*> seen;
   ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
     const Command& command = run.CommandOf(portion);
-    if (!command.Has(kWrite) || &command == last) return;
-    last = &command;
+    if (!command.Has(kWrite) || std::ranges::contains(seen, &command)) return;
+    seen.push_back(&command);
     kinds.push_back(KindOf(command, run.Read(portion).args));
   });
   return KindOfTransaction(std::move(kinds));
@@ -145,6 +146,10 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
       bytes > kCombinedReplyBytesMax ||
       !base::MayAllocate(context_.memory, base::MemoryUse::kWork, kCoordinatorReplyCopies * bytes);
   if (replies_too_large_) return {.error = kTooLargeToSpanError};
+  for (const auto& [partition, reply] : granted_) {
+    // A store's reserve may have room for one client's kind of write, though not for their mix.
+    if (runs_.size() > 1 && reply.error == kOutOfMemoryError) return {.error = kOutOfMemoryError};
+  }
   for (const auto& [partition, reply] : granted_) {
     if (!reply.error.empty()) Refuse(partition, reply.error);
   }

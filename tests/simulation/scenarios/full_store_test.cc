@@ -174,6 +174,19 @@ TEST_CASE("full store: a producer's work across partitions leaves room for that 
   CHECK(client.Call({"EVAL", take, "2", key(0, -1), key(1, -1)}).text == "1");
   CHECK(client.Pipeline({{"INCR", key(0, -2)}, {"INCR", key(1, -2)}})[1].text == "1");
   CHECK(IsError(push(added)));
+
+  // The pipelines of one node's clients run together.
+  Client producer(fleet.cluster, /*seat=*/1);
+  Client worker(fleet.cluster, /*seat=*/1);
+  for (int round = 0; round < 100; ++round) {
+    bool is_answered = false;
+    ++added;
+    producer.link()->Send({{"SET", key(0, added), page}, {"SET", key(1, added), page}},
+                          [&](const auto&) { is_answered = true; });
+    for (const Reply& reply : worker.Pipeline({{"INCR", key(0, -2)}, {"INCR", key(1, -2)}}))
+      REQUIRE(reply.text == std::to_string(round + 2));
+    REQUIRE(fleet.Until([&] { return is_answered; }));
+  }
 }
 
 TEST_CASE("full store: a consumer group that does not acknowledge stops no other work") {
