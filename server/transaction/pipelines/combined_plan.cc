@@ -40,7 +40,7 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
   return std::make_shared<const PartitionCall>(std::move(call));
 }
 
-WriteKind CombinedPlan::FindWriteKind() const {
+std::vector<WriteKind> CombinedPlan::FindWriteKinds() const {
   std::vector<WriteKind> kinds;
   std::vector<const Command*> seen;
   ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
@@ -49,7 +49,7 @@ WriteKind CombinedPlan::FindWriteKind() const {
     seen.push_back(&command);
     kinds.push_back(KindOf(command, run.Read(portion).args));
   });
-  return KindOfTransaction(std::move(kinds));
+  return kinds;
 }
 
 ByPartition<LockRequest> CombinedPlan::Begin() {
@@ -148,7 +148,8 @@ Plan::Next CombinedPlan::OnLocked(ByPartition<StepReply> granted) {
   if (replies_too_large_) return {.error = kTooLargeToSpanError};
   for (const auto& [partition, reply] : granted_) {
     // A store's reserve may have room for one client's kind of write, though not for their mix.
-    if (runs_.size() > 1 && reply.error == kOutOfMemoryError) return {.error = kOutOfMemoryError};
+    if (runs_.size() > 1 && reply.error == kOutOfMemoryError && FindWriteKinds().size() > 1)
+      return {.error = kOutOfMemoryError};
   }
   for (const auto& [partition, reply] : granted_) {
     if (!reply.error.empty()) Refuse(partition, reply.error);

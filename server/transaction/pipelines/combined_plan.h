@@ -29,7 +29,7 @@ class CombinedPlan final : public Plan {
 
   // Stands for the runs in SpanningCall.
   std::shared_ptr<const PartitionCall> Describe() const;
-  WriteKind FindWriteKind() const;
+  std::vector<WriteKind> FindWriteKinds() const;  // One for each command that writes.
   // Ends the round of each run. `outcome` is the transaction's.
   void End(const Outcome& outcome);
 

@@ -106,7 +106,9 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
   };
   std::make_shared<SpanningTransaction>(
       context_,
-      SpanningCall{.call = plan->Describe(), .answer = answer, .write_kind = plan->FindWriteKind()},
+      SpanningCall{.call = plan->Describe(),
+                   .answer = answer,
+                   .write_kind = KindOfTransaction(plan->FindWriteKinds())},
       plan, version)
       ->Attempt();
 }
