@@ -401,7 +401,8 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
     replies_.Finish();
     return DispatchOutcome::kQueued;
   }
-  if (const base::Grant grant = AskToQueue(args); grant != base::Grant::kYes) [[unlikely]] {
+  const size_t bytes = QueuedBytes(args);
+  if (const base::Grant grant = AskToQueue(bytes); grant != base::Grant::kYes) [[unlikely]] {
     const auto resume = [this] { status_.Release(Hold::kRequestMemory); };
     if (grant == base::Grant::kLater && replies_.retry().Wait(/*wanted_bytes=*/1, resume)) {
       status_.Add(Hold::kRequestMemory);
@@ -418,7 +419,7 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
     if (const auto script = context_.services.scripts.shared().library.FindEntry(args[1]))
       multi.script_pins.push_back(script->pin);
   }
-  multi.queued_bytes += QueuedBytes(args);
+  multi.queued_bytes += bytes;
   replies_.writer().Simple("QUEUED");
   replies_.Finish();
   return DispatchOutcome::kQueued;
@@ -426,9 +427,9 @@ DispatchOutcome Dispatcher::Enqueue(const Command& command, Args args) {
 
 // EXEC makes a step of each command, and may copy the queue, for example to forward it. A large
 // request has reserved its copies.
-base::Grant Dispatcher::AskToQueue(Args args) const {
+base::Grant Dispatcher::AskToQueue(size_t bytes) const {
   const size_t queued_bytes = session_.multi.queued_bytes;
-  const size_t total_bytes = queued_bytes + QueuedBytes(args);
+  const size_t total_bytes = queued_bytes + bytes;
   if (total_bytes / base::kUnreservedBytes == queued_bytes / base::kUnreservedBytes)
     return base::Grant::kYes;
   const size_t needed = queued_bytes + session_.multi.queued.size() * sizeof(PartitionCall::Step);

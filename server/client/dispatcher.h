@@ -45,7 +45,7 @@ class Dispatcher {
   [[gnu::cold]] bool RetractIfNoMemory(const Command& command, size_t begin);
   [[gnu::cold]] DispatchOutcome Postpone();
   DispatchOutcome Enqueue(const Command& command, Args args);
-  base::Grant AskToQueue(Args args) const;
+  base::Grant AskToQueue(size_t bytes) const;
   std::string_view RefusalToQueue(const Command& command, Args args);
   void ShowToMonitors(const PreparedCommand& prepared);
 

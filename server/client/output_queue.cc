@@ -28,10 +28,14 @@ void OutputQueue::Close(Partition* partition, const Gate& gate) {
     ready_ = closed_;
     return;
   }
-  if (!marks_.empty() && partition != nullptr) {
-    // An open reply leaves together with a gated reply of the same partition before it.
+  if (!marks_.empty()) {
+    // An open reply leaves together with another one before it, or with a gated reply of the same
+    // partition.
     Mark& last = marks_.back();
-    if (last.blocked.partition == partition && (!gated || last.blocked.gate == gate)) {
+    const bool is_in_buffer = last.reservation == 0 && last.reply.empty() && !last.source;
+    if (last.blocked.partition == nullptr
+            ? !gated && is_in_buffer
+            : last.blocked.partition == partition && (!gated || last.blocked.gate == gate)) {
       last.size += size;
       ++last.replies;
       return;

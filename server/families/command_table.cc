@@ -2,6 +2,7 @@
 // compile time.
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cassert>
 
 #include "server/api/definition_keys.h"
@@ -101,29 +102,43 @@ static_assert(std::all_of(kAllRows.begin(), kAllRows.end(),
 constexpr size_t kBuckets = 2048;
 static_assert(kRows * 2 < kBuckets);
 
-constexpr size_t kLongestName = [] {
-  size_t longest = 0;
-  for (const Command* row : kAllRows) longest = std::max(longest, row->name.size());
-  return longest;
-}();
-
-// Folds case by setting one bit. This also merges a few other characters ('@' and '`'), which the
-// comparison after the lookup tells apart.
-constexpr size_t Bucket(std::string_view name) {
-  uint32_t hash = static_cast<uint32_t>(name.size());
-  for (const char c : name) {
-    hash = (hash ^ (static_cast<unsigned char>(c) | 0x20u)) * 0x9E3779B1u;
+// The first and the last four bytes of a name, in lower case. Together with its size, they are the
+// whole of most names, so a lookup compares two numbers.
+constexpr uint64_t EndsOf(std::string_view name) {
+  const auto word_at = [name](size_t at) {
+    return std::bit_cast<uint32_t>(std::array{name[at], name[at + 1], name[at + 2], name[at + 3]});
+  };
+  uint64_t ends = 0;
+  if (name.size() >= 4) {
+    ends = uint64_t{word_at(0)} << 32 | word_at(name.size() - 4);
+  } else {
+    for (const char c : name) ends = ends << 8 | static_cast<uint8_t>(c);
   }
-  return (hash >> 20) % kBuckets;
+  // Each sum sets the highest bit of the bytes from a letter on.
+  constexpr uint64_t kEachByte = 0x0101010101010101;
+  const uint64_t low_bits = ends & 0x7f * kEachByte;
+  const uint64_t from_a = low_bits + (0x80 - 'A') * kEachByte;
+  const uint64_t beyond_z = low_bits + (0x7f - 'Z') * kEachByte;
+  return ends | (from_a & ~beyond_z & ~ends & 0x80 * kEachByte) >> 2;
+}
+static_assert(EndsOf("@AZ[`az{") == EndsOf("@az[`az{") && EndsOf("@[\xc1") != EndsOf("`{\xe1"));
+
+constexpr size_t BucketOf(uint64_t ends) {
+  return ends * 0x9E3779B97F4A7C15 >> (64 - std::countr_zero(kBuckets));
 }
 
-// Each bucket holds a row number plus one, or 0 if it is empty. Collisions use linear probing.
+struct IndexedRow {
+  uint64_t ends = 0;
+  const Command* row = nullptr;  // Null in an empty bucket.
+};
+
+// Collisions use linear probing.
 constexpr auto kIndex = [] {
-  std::array<uint16_t, kBuckets> index{};
-  for (size_t row = 0; row < kRows; ++row) {
-    size_t bucket = Bucket(kAllRows[row]->name);
-    while (index[bucket] != 0) bucket = (bucket + 1) % kBuckets;
-    index[bucket] = static_cast<uint16_t>(row + 1);
+  std::array<IndexedRow, kBuckets> index{};
+  for (const Command* row : kAllRows) {
+    size_t bucket = BucketOf(EndsOf(row->name));
+    while (index[bucket].row != nullptr) bucket = (bucket + 1) % kBuckets;
+    index[bucket] = {EndsOf(row->name), row};
   }
   return index;
 }();
@@ -131,10 +146,11 @@ constexpr auto kIndex = [] {
 }  // namespace
 
 const Command* FindCommand(std::string_view name) {
-  if (name.size() > kLongestName) return nullptr;
-  for (size_t bucket = Bucket(name); kIndex[bucket] != 0; bucket = (bucket + 1) % kBuckets) {
-    const Command* row = kAllRows[kIndex[bucket] - 1u];
-    if (EqualsIgnoreCase(name, row->name)) return row;
+  const uint64_t ends = EndsOf(name);
+  for (size_t at = BucketOf(ends); kIndex[at].row != nullptr; at = (at + 1) % kBuckets) {
+    const Command* row = kIndex[at].row;
+    if (kIndex[at].ends != ends || row->name.size() != name.size()) continue;
+    if (name.size() <= sizeof ends || EqualsIgnoreCase(name, row->name)) return row;
   }
   return nullptr;
 }

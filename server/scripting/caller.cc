@@ -108,10 +108,8 @@ std::string_view Caller::WhyNot(Run& run, const Command& command,
     if (MayCreateTooLongKey(command, args, run.call.memory())) return kKeyTooLongError;
   }
   // A script that has begun to change data is not stopped half way for any other reason.
-  if ((command.flags & kWrite) != 0 && !run.has_written) {
-    Command judged = command;
-    if (run.may_exceed_memory) judged.flags &= ~Flags{kGrows};
-    const std::string_view refusal = run.call.runner()->RefusalOf(judged);
+  if ((command.flags & kWrite) != 0 && !run.has_written && !run.is_admitted) {
+    const std::string_view refusal = run.call.runner()->RefusalOf(command);
     if (!refusal.empty()) return refusal;
   }
   if (run.call.scope() == KeyScope::kAll) {

@@ -19,7 +19,7 @@ struct Run {
   std::string_view name;  // The script's SHA-1, or the function's name.
   Kind kind = Kind::kScript;
   bool may_write = true;
-  bool may_exceed_memory = false;
+  bool is_admitted = false;      // Its flags have been checked, so its first write need not be.
   std::optional<uint16_t> slot;  // In a cluster: the slot of the first key declared or used.
 
   int database = 0;      // SELECT changes it.

@@ -54,7 +54,7 @@ void Start(Call& call, const Startable& what, Interpreter& interpreter) {
   Run run{.call = call, .name = what.name, .slot = {}, .database = call.database()};
   run.kind = interpreter.kind();
   run.may_write = what.may_write && !(has_flags && (what.flags & kNoWrites) != 0);
-  run.may_exceed_memory = has_flags && (what.flags & kAllowOom) != 0;
+  run.is_admitted = has_flags;
   if (!keys.empty()) run.slot = call.runner()->SlotOf(keys.front());
   interpreter.Run(run, what.function, keys, values.subspan(keys.size()));
 }
