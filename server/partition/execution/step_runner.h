@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "server/partition/execution/memory/store_reserve.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace server {

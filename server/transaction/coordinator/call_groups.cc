@@ -8,7 +8,6 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
-#include "server/partition/execution/step_runner.h"
 #include "server/transaction/coordinator/group_plan.h"
 
 namespace server {
@@ -150,11 +149,9 @@ void CallGroups::StartAlone(Member member, const QueuePtr& queue, uint64_t numbe
 void CallGroups::Start(Members members, const QueuePtr& queue, uint64_t number) {
   if (members.size() == 1) return StartAlone(std::move(members[0]), queue, number);
   std::vector<SpanningCall> calls;
-  std::vector<WriteKind> kinds;
-  for (const Member& member : members) {
+  calls.reserve(members.size());
+  for (const Member& member : members)
     calls.push_back({.call = member.client.call, .answer = nullptr, .wait = member.client.wait});
-    kinds.push_back(KindOf(*member.client.call));
-  }
   const auto group = std::make_shared<Group>(Group{std::move(members), queue, number});
   const auto steps = std::make_shared<double>(0);
   const auto answer = [this, group, steps](const Outcome& outcome) {
@@ -178,8 +175,7 @@ void CallGroups::Start(Members members, const QueuePtr& queue, uint64_t number) 
   const auto described =
       std::make_shared<const PartitionCall>(PeerCallOf(commands::kTransactionWrite, {}));
   std::make_shared<SpanningTransaction>(context_,
-                                        SpanningCall{described, answer, nullptr, on_write, steps,
-                                                     KindOfTransaction(std::move(kinds))},
+                                        SpanningCall{described, answer, nullptr, on_write, steps},
                                         plan, context_.env.map.version())
       ->Attempt();
 }

@@ -16,6 +16,13 @@ GroupPlan::GroupPlan(std::vector<SpanningCall> calls, const CoordinatorEnvironme
   workspace_ = MakeWorkspacePlan(sequence_, env, seed);
 }
 
+WriteKind GroupPlan::FindWriteKind(const PartitionCall& /*call*/) const {
+  std::vector<WriteKind> kinds;
+  kinds.reserve(calls_.size());
+  for (const SpanningCall& each : calls_) kinds.push_back(KindOf(*each.call));
+  return KindOfTransaction(std::move(kinds));
+}
+
 ByPartition<LockRequest> GroupPlan::Begin() {
   sequence_.unawaited.clear();
   result_.failed_call.reset();  // It may have lacked memory in the last attempt.

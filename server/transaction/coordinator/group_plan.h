@@ -33,6 +33,7 @@ class GroupPlan final : public Plan {
             GroupResult& result, OnSilence regroup);
 
   bool is_unbounded() const override { return true; }
+  WriteKind FindWriteKind(const PartitionCall& call) const override;
   ByPartition<LockRequest> Begin() override;
   Next OnLocked(ByPartition<StepReply> granted) override;
   bool may_regroup() const override { return true; }

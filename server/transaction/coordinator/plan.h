@@ -14,6 +14,7 @@
 
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/step_runner.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "server/transaction/coordinator/environment.h"
 
@@ -47,6 +48,8 @@ class Plan {
 
   // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
   virtual bool is_unbounded() const { return false; }
+  // For the reserve of a store. `call` is the transaction's, and may only stand for the real work.
+  virtual WriteKind FindWriteKind(const PartitionCall& call) const { return KindOf(call); }
   // Starts an attempt. The caller sets Claim::writes.
   virtual ByPartition<LockRequest> Begin() = 0;
   virtual Next OnLocked(ByPartition<StepReply> granted) = 0;

@@ -7,7 +7,6 @@
 #include "resp/memory_errors.h"
 #include "server/call/errors.h"
 #include "server/call/replies.h"
-#include "server/partition/execution/step_runner.h"
 #include "server/sampling/key_sampler.h"
 #include "server/transaction/coordinator/commit_choice.h"
 #include "server/transaction/coordinator/reply_probes.h"
@@ -41,7 +40,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       began_slow_ms_(slow_ms()),
       lifetime_(client_.call->bytes(), context.usual_ms) {
   if (context.env.names_write_kinds && context.env.names_write_kinds())
-    write_kind_ = client_.write_kind ? *client_.write_kind : KindOf(*client_.call);
+    write_kind_ = plan_->FindWriteKind(*client_.call);
 }
 
 void SpanningTransaction::Attempt() {

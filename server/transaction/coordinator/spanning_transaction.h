@@ -55,7 +55,6 @@ struct SpanningCall {
   std::function<void(uint32_t partition)> on_write = nullptr;  // Optional, for WAIT.
   // Optional. Each transaction that spans partitions adds this call's share of its steps.
   std::shared_ptr<double> steps = nullptr;
-  std::optional<WriteKind> write_kind = {};  // Set if `call` only stands for the real work.
 
   bool has_lost_client() const { return wait && wait->end.load() == KeyWait::End::kGone; }
 };

@@ -42,14 +42,19 @@ std::shared_ptr<const PartitionCall> CombinedPlan::Describe() const {
 
 std::vector<WriteKind> CombinedPlan::FindWriteKinds() const {
   std::vector<WriteKind> kinds;
-  std::vector<const Command*> seen;
   ForEachOpenPortion([&](CommandRun& run, const CommandRun::Portion& portion) {
     const Command& command = run.CommandOf(portion);
-    if (!command.Has(kWrite) || std::ranges::contains(seen, &command)) return;
-    seen.push_back(&command);
-    kinds.push_back(KindOf(command, run.Read(portion).args));
+    if (!command.Has(kWrite)) return;
+    const WriteKind kind = KindOf(command, run.Read(portion).args);
+    if (kinds.empty() || kinds.back() != kind) kinds.push_back(kind);
   });
+  std::ranges::sort(kinds);
+  kinds.erase(std::ranges::unique(kinds).begin(), kinds.end());
   return kinds;
+}
+
+WriteKind CombinedPlan::FindWriteKind(const PartitionCall& /*call*/) const {
+  return KindOfTransaction(FindWriteKinds());
 }
 
 ByPartition<LockRequest> CombinedPlan::Begin() {

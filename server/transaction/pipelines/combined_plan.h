@@ -29,11 +29,11 @@ class CombinedPlan final : public Plan {
 
   // Stands for the runs in SpanningCall.
   std::shared_ptr<const PartitionCall> Describe() const;
-  std::vector<WriteKind> FindWriteKinds() const;  // One for each command that writes.
   // Ends the round of each run. `outcome` is the transaction's.
   void End(const Outcome& outcome);
 
   // Plan
+  WriteKind FindWriteKind(const PartitionCall& call) const override;
   ByPartition<LockRequest> Begin() override;
   bool only_writes() const override { return only_writes_; }
   Next OnLocked(ByPartition<StepReply> granted) override;
@@ -44,6 +44,7 @@ class CombinedPlan final : public Plan {
   std::string Reply(ByPartition<std::vector<std::string>> replies) override;
 
  private:
+  std::vector<WriteKind> FindWriteKinds() const;  // Each occurs once.
   template <typename Visit>
   void ForEachOpenPortion(const Visit& visit) const;
   void AddReplyProbes(ByPartition<LockRequest>& locks) const;

@@ -105,11 +105,7 @@ void Combiner::Start(std::vector<RunPtr> runs, bool holds_back) {
                                            [plan](const Outcome& error) { plan->End(error); }});
   };
   std::make_shared<SpanningTransaction>(
-      context_,
-      SpanningCall{.call = plan->Describe(),
-                   .answer = answer,
-                   .write_kind = KindOfTransaction(plan->FindWriteKinds())},
-      plan, version)
+      context_, SpanningCall{.call = plan->Describe(), .answer = answer}, plan, version)
       ->Attempt();
 }
 
