@@ -199,7 +199,7 @@ void PartitionHost::Flush() {
     }
   }
   if (partition_.started()) driver_.TrimWindow();
-  key_restorer_.Flush(/*may_wait=*/!checkpoints_.concluding());
+  key_restorer_.Flush(/*may_wait=*/!checkpoints_.concluding(), tier_.is_behind());
   key_sender_.Flush();
   tier_.Flush();
 }

@@ -142,7 +142,8 @@ bool RaftDriver::ShouldYield() {
 
 bool RaftDriver::IsPaused() {
   if (restorer_.holds_entries()) return true;
-  if (state_.has_unlogged_evictions()) return status_.shortage().IsPaused();  // No checkpoint runs.
+  // Such a replica takes no checkpoint, so it must not wait for one.
+  if (state_.has_unlogged_evictions() || restorer_.active()) return status_.shortage().IsPaused();
   // After a crash, the log may hold more values than memory does. A leader has to wait then too.
   if (tier_.is_behind() && state_.IsLeader() && state_.executed() <= gates_.commit()) return true;
   return status_.shortage().IsPaused() ||

@@ -98,6 +98,31 @@ TEST_CASE("deposed: it takes back every kind of write, while its successor uses 
         "[nil " + page + " " + std::to_string(10 + turns) + "]");
 }
 
+TEST_CASE("deposed: it catches up with changes to more cold values than its memory holds") {
+  constexpr int kPages = 350;
+  Plan plan = DeposedStore();
+  plan.settings = {{"tiering", "yes"}, {"rdb-save", "no"}};
+  plan.hardware.container_bytes = 96 << 20;
+  plan.hardware.program_bytes = 24 << 20;
+  plan.limits = {.segment_bytes = 8 << 20};
+  Fleet fleet(plan);
+  fleet.Form();
+  const Seat first = fleet.Leader(0);
+  std::vector<Words> copies = {{"SET", "page", std::string(250'000, '\0')}};
+  std::vector<Words> changes;
+  for (int page = 0; page < kPages; ++page) {
+    copies.push_back({"COPY", "page", std::to_string(page)});
+    changes.push_back({"SETRANGE", std::to_string(page), "0", "+"});
+  }
+  RunAll(fleet, first, copies);
+  fleet.Run(3 * kSecond);
+  RunAlone(fleet, first, {{"SET", "created", "c"}});
+  RunAll(fleet, AwaitLeaderBesides(fleet, first), changes);
+  fleet.cluster.network.Heal();
+  REQUIRE(fleet.Until([&] { return fleet.Logged(first, kTakesBack); }));
+  CHECK(fleet.cluster.Settle());
+}
+
 TEST_CASE("deposed: it fetches more keys than one transfer holds") {
   Fleet fleet(DeposedCache());
   fleet.Form();

@@ -52,7 +52,7 @@ void KeyRestorer::OnPiece(raft::NodeId node, KeysPiece piece) {
   transfer_->piece = std::move(piece);
 }
 
-void KeyRestorer::Flush(bool may_wait) {
+void KeyRestorer::Flush(bool may_wait, bool needs_checkpoint) {
   if (!active()) {
     transfer_.reset();
     asked_.clear();
@@ -71,7 +71,9 @@ void KeyRestorer::Flush(bool may_wait) {
   }
   if (missing_.empty()) return Complete();
   const uint64_t now_ms = state_.slow_ms();
-  if (missing_.is_unknown() || !may_wait || setbacks_ > kSetbacksMax ||
+  // Catching up would load more values, and none can be written to disk until the keys are back.
+  const bool lacks_room = needs_checkpoint && is_logged_ && !transfer_ && !IsCaughtUp();
+  if (missing_.is_unknown() || !may_wait || lacks_room || setbacks_ > kSetbacksMax ||
       now_ms > give_up_ms_.value_or(now_ms))
     return GiveUp(may_wait);
   if (transfer_ || now_ms < ask_due_ms_ || !IsCaughtUp()) return;

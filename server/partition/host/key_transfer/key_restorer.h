@@ -34,7 +34,8 @@ class KeyRestorer {
   bool TakeBack(std::span<const raft::Entry> entries);
   void OnPiece(raft::NodeId node, KeysPiece piece);
   // Call it after the replica's Flush. `may_wait` is false once no peer will answer any more.
-  void Flush(bool may_wait);
+  // `needs_checkpoint`: values that wait to be written to disk crowd the memory.
+  void Flush(bool may_wait, bool needs_checkpoint);
 
   bool active() const { return state_.started() && state_.replica().incomplete(); }
   bool holds_entries() const;  // The replica must not apply the next entry.
