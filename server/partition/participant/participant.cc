@@ -79,9 +79,14 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
 size_t ReserveLoads(Partition& partition, const LockHolder& holder, base::Reservation& memory) {
   size_t bytes = BytesToLoad(partition.keyspace(), holder.work);
   bytes -= std::min(bytes, holder.work_memory.bytes());
-  const bool waits =
-      bytes > base::kUnreservedBytes && memory.GrowOrWait(bytes) == base::Grant::kLater;
-  return waits ? bytes : 0;
+  if (bytes <= base::kUnreservedBytes) return 0;
+  // Beyond the limit, too little is left for what does not ask. So that comes last.
+  for (const base::MemoryUse use : {base::MemoryUse::kUpkeep, base::MemoryUse::kReplica}) {
+    memory = base::Reservation(partition.options().memory, use);
+    const base::Grant grant = memory.GrowOrWait(bytes);
+    if (grant != base::Grant::kNever) return grant == base::Grant::kLater ? bytes : 0;
+  }
+  return 0;
 }
 
 // A move of slots and a stream for Redis replicas read whole effects from the entries.
@@ -280,7 +285,7 @@ StepReply Participant::Finish(const StepRequest& request) {
   const TransactionId& id = request.id;
   LockHolder* holder = locks_.Find(id);
   if (holder == nullptr || !holder->decider) return {.replies = RepeatOutcome(id).replies};
-  base::Reservation loads(partition_.options().memory, base::MemoryUse::kReplica);
+  base::Reservation loads;
   if (const size_t wanted = ReserveLoads(partition_, *holder, loads); wanted != 0)
     return {.status = StepReply::Status::kFailed, .error = resp::LackError(wanted)};
   const uint64_t ticket = holder->ticket;
