@@ -63,6 +63,7 @@ class Parser {
   void set_bulk_bytes_max(int64_t bytes) { limits_.bulk_bytes_max = bytes; }
   const std::string& error() const { return error_; }  // "Protocol error: ..." without a sigil.
   size_t buffered_bytes() const;                       // Incomplete commands and unparsed input.
+  size_t allocated_bytes() const { return pending_.capacity() + kept_.capacity(); }
 
   // The fed bytes behind the command that Next has just returned.
   size_t unread_bytes() const { return input_.size(); }

@@ -245,7 +245,7 @@ void ClientSession::OnSecond(size_t unacknowledged) {
   if (status_.input_ended() && key_wait && !status_.Has(Hold::kBlocked)) return Close();
   if (output_failed_ && !backlog_ && replies_.queue().empty()) return Close();
   const bool is_idle = !running_ && context_.state.time.wall_ms - info.last_active_ms > kIdleMs;
-  pipeline_.OnSecond(is_idle);
+  pipeline_.OnSecond();
   replies_.retry().Release();
   if (is_idle) replies_.queue().Trim();
   if (sending() && !dispatcher_.keys().sequencer().idle())
@@ -280,6 +280,14 @@ size_t ClientSession::memory_bytes(bool unsent_values) const {
                                        : flow_.stalled().memory_bytes() + queue.PinnedBytes();
   return sizeof *this + pipeline_.bytes() + multi.queued_bytes + queue.size() -
          queue.source_bytes() + outside;
+}
+
+size_t ClientSession::traffic_bytes() const {
+  constexpr size_t kForwardedCopies = 3;  // In its run, in a batch or plan, and in a frame.
+  const bool is_idle = context_.state.time.wall_ms - info.last_active_ms > kIdleMs;
+  if (is_idle && !backlog_ && !sending() && replies_.awaited() == 0) return 0;
+  return pipeline_.allocated_bytes() + kForwardedCopies * replies_.forwarded_bytes() +
+         replies_.queue().allocated_bytes() + flow_.stalled().memory_bytes();
 }
 
 std::string_view ClientSession::BrokenInvariant() const {

@@ -49,10 +49,13 @@ bool FlowControl::MayRunMore() {
 // A store grants reservations until it is full. A crowd must not take all that just to run ahead.
 size_t FlowControl::ForwardedBytesMax() const {
   constexpr uint64_t kPartsOfLimit = 32;  // The sessions of all threads share one.
-  const size_t sessions = replies_.forwarding_sessions();
-  const uint64_t limit = sessions <= 1 ? 0 : state_.settings->process_bytes_max();
+  const ForwardingSessions& sessions = replies_.forwarding_sessions();
+  const uint64_t limit = sessions.count <= 1 ? 0 : state_.settings->process_bytes_max();
   if (limit == 0) return kForwardedBytesMax;
-  return std::min<size_t>(limit / (kPartsOfLimit * state_.shards * sessions), kForwardedBytesMax);
+  const size_t shared = limit / (kPartsOfLimit * state_.shards);
+  // The first sessions of a crowd have taken larger shares, and still hold them.
+  const size_t left = replies_.forwarded_bytes() + shared - std::min(shared, sessions.bytes);
+  return std::min({shared / sessions.count, left, kForwardedBytesMax});
 }
 
 bool FlowControl::IsTooMuchOutput(size_t queued_bytes) {

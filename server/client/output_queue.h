@@ -87,6 +87,7 @@ class OutputQueue {
 
   bool empty() const { return !waits() && size() == 0; }
   size_t size() const { return bytes_.size() - head_ + outside_bytes_; }
+  size_t allocated_bytes() const { return bytes_.capacity() + outside_bytes_ - source_bytes_; }
   bool waits() const { return !marks_.empty(); }
   // Every present reply may leave once `marks_released` has reached the present `marks_added`.
   uint64_t marks_added() const { return marks_released_ + marks_.size() - first_; }

@@ -10,7 +10,7 @@
 namespace server {
 namespace {
 
-// A batch asks for no memory, so it is smaller in a crowd.
+// The commands of a batch ask for no memory, so it is shorter in a crowd.
 constexpr size_t kBatchMin = 8;
 constexpr size_t kBatchMax = 64;
 constexpr size_t kSmallCommandBytes = 512;  // In a batch, and then in a run.
@@ -28,8 +28,9 @@ bool MayHold(const Command* command) {
 bool Pipeline::RunBatch(uint64_t& now_ns) {
   constexpr uint64_t kTimeAgeNsMax = 1'000'000;
   if (now_ns > context_.state.monotonic_ns + kTimeAgeNsMax) context_.owner.RefreshTime();
-  if (skips_) [[unlikely]]
-    return Skip();
+  if (skips_ || upload_) [[unlikely]]
+    return skips_ ? Skip() : ContinueUpload();
+  if (batch_.empty()) batch_.swap(context_.spare_batch);
   const bool resumes = has_postponed();
   bool more = true;
   if (resumes) {
@@ -121,14 +122,11 @@ void Pipeline::DropInput() {
   memory_.Abandon();
 }
 
-void Pipeline::OnSecond(bool is_idle) {
-  memory_.OnSecond();
-  if (is_idle && !has_postponed()) std::vector<PreparedCommand>().swap(batch_);
-}
-
 void Pipeline::Suspend() {
   parser_.KeepUnread();
   parser_.Release();
+  // A session that runs during another one's long script has made a batch of its own.
+  if (!batch_.empty()) context_.spare_batch = std::exchange(batch_, {});
 }
 
 // The node composes the commands of an HTTP client, so these may be internal.
@@ -161,7 +159,7 @@ inline bool Pipeline::ReadBatch() {
 }
 
 void Pipeline::ReadPostponed() {
-  PreparedCommand& prepared = batch_.front();
+  PreparedCommand& prepared = batch_.empty() ? batch_.emplace_back() : batch_.front();
   prepared.parsed.args.assign(postponed_.back().begin(), postponed_.back().end());
   prepared.parsed.raw = {};
   prepared.command = Find(prepared.parsed.args[0]);

@@ -41,11 +41,12 @@ class Pipeline {
   void ReleaseAnswered() {
     if (memory_.keeps_any()) memory_.Release(replies_.queue().marks_released());
   }
-  void OnSecond(bool is_idle);
+  void OnSecond() { memory_.OnSecond(); }
 
   // Empty unless the input after the last command is malformed.
   const std::string& protocol_error() const { return parser_.error(); }
   size_t bytes() const { return parser_.buffered_bytes() + later_bytes_; }
+  size_t allocated_bytes() const { return parser_.allocated_bytes() + later_bytes_; }
   size_t backlog_bytes() const { return parser_.unread_bytes() + later_bytes_; }
   bool has_postponed() const { return !postponed_.empty(); }
 
@@ -72,7 +73,7 @@ class Pipeline {
   FlowControl& flow_;
   Replies& replies_;
   resp::Parser parser_;
-  std::vector<PreparedCommand> batch_;  // Reused; the first `size_` are valid.
+  std::vector<PreparedCommand> batch_;  // Borrowed until Suspend. The first `size_` are valid.
   size_t size_ = 0;
   size_t size_max_ = 0;
   // The rest of a batch in which a command had to wait, with the next command last.

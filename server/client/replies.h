@@ -112,15 +112,21 @@ class Replies {
   // See CommandRun::value_bytes.
   size_t value_bytes() const { return value_bytes_; }
   void set_value_bytes(size_t bytes) { value_bytes_ = bytes; }
-  size_t forwarding_sessions() const { return forwarding_sessions_; }  // On this thread.
+  const ForwardingSessions& forwarding_sessions() const { return forwarding_sessions_; }
   ReplyRetry& retry() { return retry_; }
   OutputQueue& queue() { return queue_; }
   const OutputQueue& queue() const { return queue_; }
 
  private:
   void SetForwarded(size_t bytes) {
-    if (forwarded_bytes_ >= kLittleForwardedBytes) --forwarding_sessions_;
-    if (bytes >= kLittleForwardedBytes) ++forwarding_sessions_;
+    if (forwarded_bytes_ >= kLittleForwardedBytes) {
+      --forwarding_sessions_.count;
+      forwarding_sessions_.bytes -= forwarded_bytes_;
+    }
+    if (bytes >= kLittleForwardedBytes) {
+      ++forwarding_sessions_.count;
+      forwarding_sessions_.bytes += bytes;
+    }
     forwarded_bytes_ = bytes;
   }
   bool AdmitPush(size_t bytes);
@@ -143,7 +149,7 @@ class Replies {
   size_t room_bytes_ = 0;
   size_t value_bytes_ = 0;
   std::shared_ptr<std::atomic<size_t>> unsent_bytes_;  // Null until a call needs it.
-  size_t& forwarding_sessions_ = context_.owner.forwarding_sessions();
+  ForwardingSessions& forwarding_sessions_ = context_.owner.forwarding_sessions();
   bool has_lost_push_ = false;
 };
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "server/api/services.h"
 #include "server/client/command_stats.h"
@@ -19,6 +20,13 @@
 namespace server {
 
 class Coordinator;
+struct PreparedCommand;
+
+// The sessions of a thread that have reached Replies::kLittleForwardedBytes.
+struct ForwardingSessions {
+  size_t count = 0;
+  size_t bytes = 0;  // Of their commands.
+};
 
 // Owns sessions, and identifies them by ClientAddress::connection.
 class SessionOwner {
@@ -51,14 +59,13 @@ class SessionOwner {
   SharedTexts& shared_texts() { return shared_texts_; }
   // The replies that may join those texts in the next flush, which resets it; see Replies::MayKeep.
   size_t& unflushed_bytes() { return unflushed_bytes_; }
-  // Counts the sessions that have reached Replies::kLittleForwardedBytes.
-  size_t& forwarding_sessions() { return forwarding_sessions_; }
+  ForwardingSessions& forwarding_sessions() { return forwarding_sessions_; }
 
  private:
   RunQueue run_queue_;
   SharedTexts shared_texts_;
   size_t unflushed_bytes_ = 0;
-  size_t forwarding_sessions_ = 0;
+  ForwardingSessions forwarding_sessions_;
 };
 
 struct SessionContext {
@@ -69,6 +76,8 @@ struct SessionContext {
   CommandStats& stats;
   SessionOwner& owner;
   Coordinator& coordinator;
+  // A session borrows it while it runs commands, so that a crowd needs only one.
+  std::vector<PreparedCommand>& spare_batch;
 };
 
 }  // namespace server

@@ -124,7 +124,8 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
       .holes = HolesOf(allocator_),
       .buffers = written + SumOverShards(shards_, &ShardMemory::log_bytes) +
                  SumOverShards(shards_, &ShardMemory::peer_bytes) +
-                 shards_.Sum(&ShardStats::message_bytes) + resident - without_sockets,
+                 shards_.Sum(&ShardStats::traffic_bytes) + shards_.Sum(&ShardStats::message_bytes) +
+                 resident - without_sockets,
       .reserved = reserved.work,
       .unwritten = reserved.unwritten,
       .record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes),

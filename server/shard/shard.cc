@@ -117,8 +117,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                 channels_,
                 tracking_,
                 scripts_},
-      session_context_{services_,      loop_.state(), hosts_,      call_sender_.forwarder(),
-                       command_stats_, clients_,      coordinator_},
+      session_context_{services_,      loop_.state(), hosts_,       call_sender_.forwarder(),
+                       command_stats_, clients_,      coordinator_, spare_batch_},
       tick_(loop_.events(), [this] { OnTick(); }) {}
 
 Shard::~Shard() {

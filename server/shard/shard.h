@@ -106,6 +106,7 @@ class Shard {
   Tracking tracking_;
   ScriptHost scripts_;
   Services services_;
+  std::vector<PreparedCommand> spare_batch_;
   const SessionContext session_context_;
   Timer tick_;
   TickSchedule schedule_;

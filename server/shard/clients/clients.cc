@@ -212,9 +212,11 @@ void Clients::LimitMemory() {
   const bool is_over = StaysOverLimit();
   std::vector<std::pair<uint64_t, ClientSession*>> candidates;
   uint64_t bytes = 0;
+  uint64_t traffic_bytes = 0;
   if (limit != 0) {
     ForEach([&](ClientSession& session) {
       if (session.is_replica()) return;
+      traffic_bytes += session.traffic_bytes();
       // Requests and replies wait for the memory budget, but messages cannot.
       const bool listens = session.subscriptions.any() || session.modes.monitors;
       const bool may_grow = listens || session.tracking.tracker || is_over;
@@ -230,6 +232,7 @@ void Clients::LimitMemory() {
   }
   ShardStats& stats = loop_.stats();
   stats.client_bytes.Set(bytes);
+  stats.traffic_bytes.Set(traffic_bytes);
   const auto size_of = [](const auto& each) { return each.first; };
   std::ranges::make_heap(candidates, {}, size_of);
   while (!candidates.empty()) {

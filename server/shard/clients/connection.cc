@@ -138,10 +138,10 @@ void Connection::LimitBuffers(size_t share_bytes) {
   socket_->LimitUnread(share_bytes < kTunedShareBytes ? 2 * share_bytes : 0);
 }
 
-// A request that has to wait for memory keeps its first read.
+// A session that has to wait keeps its last read, without asking for that memory.
 size_t Connection::read_bytes() const {
   const size_t most = loop_.events().read_buffer().size();
-  return share_bytes_ == 0 ? most : std::clamp(share_bytes_, RequestMemory::kUnaskedBytes, most);
+  return share_bytes_ == 0 ? most : std::min(share_bytes_, most);
 }
 
 size_t Connection::SendNow(std::span<const std::string_view> parts) {
