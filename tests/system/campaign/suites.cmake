@@ -38,11 +38,11 @@ loom_campaign(clients_forwarding 1 200 check=clients view=forwarding partitions=
 if(LOOM_SANITIZE)  # A sanitizer's own memory would count in the containers of aged servers.
   return()
 endif()
-loom_campaign(replies_aged 2 19 check=replies aged=cache)
-loom_campaign(work 1 9 check=work aged=cache)
+loom_campaign(replies_aged 2 19 check=replies aged=cache --limit-mb 128)
+loom_campaign(work 1 9 check=work aged=cache --limit-mb 128)
 
-# Rounds that have found bugs.
-set(work ${campaign} --plain check=work)
+# Rounds that have found bugs. Their sizes depend on that of the container.
+set(work ${campaign} --plain check=work --limit-mb 128)
 # An orderly stop while writes wait for cold values.
 loom_test(campaign.work_tiered_cache 900 ${work} aged=cache tiering=yes --seed 1 --round 133 213 273)
 # A large MULTI, scripts and an MGET over cold values, and lists that are read and deleted.

@@ -16,7 +16,7 @@ from ..deployment import START_SECONDS, Deployment
 from ..wait import wait_until
 from .values import KEY_BYTES, MB, Command, Value, any_magnitude
 
-LIMIT_MB = 128
+LIMIT_MB = 256  # The smallest container for which the pool makes its promises.
 FILLER_DATABASE = 11
 BALLAST_DATABASE = 12
 BALLAST_BYTES = 8000
