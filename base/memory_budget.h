@@ -22,7 +22,6 @@ inline constexpr size_t kUnreservedBytes = 64 << 10;
 enum class MemoryUse : uint8_t {
   kWork,     // Replies, scripts, queries and copies. It evicts nothing.
   kRequest,  // Work that begins: a large request and its copies. It queues behind waiting work.
-  kWrite,    // The request of a single write. A cache evicts for what exceeds the pool.
   kData,     // Keys, values and indexes. A cache evicts as much.
   kUpkeep,   // Checkpoints, snapshots and imports. It gets the last bytes below the limit.
   kReplica,  // Loading and applying. It may pass the limit, as long as the process survives.
@@ -56,6 +55,7 @@ class MemoryBudget {
   struct State {
     size_t limit_bytes = SIZE_MAX;  // Of the whole process; higher while a store is overfull.
     size_t pool_bytes = 0;          // What clients' work can have however full the process is.
+    size_t request_bytes_max = SIZE_MAX;  // The largest request that the pool always has room for.
     size_t reserved_bytes = 0;
     bool is_awaited = false;  // Some work is waiting for memory.
   };

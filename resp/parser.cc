@@ -110,7 +110,23 @@ Parser::Partial Parser::partial() const {
   if (!spans_.empty()) name = {pending_.data() + spans_[0].offset, spans_[0].size};
   if (state_ == State::kBulkLength)
     return {pending_.size(), pending_.size(), spans_.size(), left, name};
-  return {pending_.size(), scan_ + bulk_bytes_ + 2, spans_.size() + 1, left - 1, name};
+  return {pending_.size(), scan_ + bulk_bytes_ + 2, spans_.size() + 1, left - 1, name, bulk_bytes_};
+}
+
+std::vector<std::string> Parser::CompleteArguments() const {
+  std::vector<std::string> args;
+  args.reserve(spans_.size());
+  for (const Span& span : spans_) args.emplace_back(pending_.data() + span.offset, span.size);
+  return args;
+}
+
+void Parser::MoveArgumentBytesTo(std::string& out) {
+  assert(state_ == State::kBulkData);
+  const size_t size = std::min(pending_.size() - scan_, bulk_bytes_);
+  out.append(pending_.data() + scan_, size);
+  const auto begin = pending_.begin() + static_cast<ptrdiff_t>(scan_);
+  pending_.erase(begin, begin + static_cast<ptrdiff_t>(size));
+  bulk_bytes_ -= size;
 }
 
 void Parser::DropPartial() {

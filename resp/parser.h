@@ -75,10 +75,15 @@ class Parser {
     size_t arguments = 0;        // Including the current one.
     size_t later_arguments = 0;
     std::string_view name = {};  // The first argument, once it is complete.
+    size_t argument_bytes = 0;   // The size of the current argument, or 0 between two.
   };
   bool has_partial() const { return state_ >= State::kBulkLength; }
   Partial partial() const;
-  // Frees what has arrived of it. Next still finds its end, but returns meaningless arguments.
+  std::vector<std::string> CompleteArguments() const;
+  // Takes what has arrived of the current argument, which then consists of its later bytes only.
+  void MoveArgumentBytesTo(std::string& out);
+  // Frees what has arrived of the command. Next still finds its end, but returns meaningless
+  // arguments.
   void DropPartial();
 
  private:

@@ -190,6 +190,7 @@ struct Command {
   std::string_view summary;  // One line.
   std::span<const Command> subcommands = {};
   std::string_view granted_as = {};  // It has no ACL right of its own, but needs this command's.
+  size_t string_at = 0;  // The argument that becomes the first key's whole value, or 0; see Upload.
 
   // Whether it has any of these flags.
   constexpr bool Has(Flags any) const { return (flags & any) != 0; }

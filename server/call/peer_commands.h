@@ -14,6 +14,9 @@ void AwaitKeys(Call& call);
 void SweepTag(Call& call);
 void ListUnreadable(Call& call);
 void DeleteUnreadable(Call& call);
+void UploadPiece(Call& call);
+void UploadFinish(Call& call);
+void UploadDrop(Call& call);
 inline void RefuseStep(Call& call) { call.reply.Error("ERR A transaction step cannot be nested"); }
 inline void ConfirmBarrier(Call& call) { call.reply.Ok(); }
 
@@ -61,6 +64,20 @@ inline constexpr Command kDeleteUnreadable = {"unreadable.delete",
                                               "",
                                               ""};
 
+// The steps of an Upload. The id tells the uploads of one key apart.
+//   upload.piece   key id offset size bytes    works like RESTORE.PIECE.
+//   upload.finish  key id size command...      runs the command, whose string is a placeholder.
+//   upload.drop    key id
+inline constexpr Flags kUploadStep = kWrite | kInternal | Verb::kSparesValue;
+inline constexpr Command kUploadPiece = {
+    "upload.piece", 6, kUploadStep | kGrows, {1, 1, 1}, UploadPiece, nullptr, "", "", ""};
+inline constexpr Command kUploadFinish = {"upload.finish", -7, kUploadStep, {1, 1, 1}, UploadFinish,
+                                          nullptr,         "", "",          ""};
+inline constexpr Command kUploadDrop = {"upload.drop", 3,  kUploadStep, {1, 1, 1}, UploadDrop,
+                                        nullptr,       "", "",          ""};
+inline constexpr std::string_view kUploadLostError =
+    "TRYAGAIN The value arrived too slowly, or its key has moved meanwhile: send it again";
+
 // Two probes that a participant answers itself.
 // reply.size command...  replies how large the command's reply is, after the commands of the
 // earlier such probes. It is an estimate if the participant lacks the memory to try the command.
@@ -95,7 +112,8 @@ inline const Command* FindProbeCommand(std::string_view name) {
 inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
-        &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable}) {
+        &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable,
+        &kUploadPiece, &kUploadFinish, &kUploadDrop}) {
     if (command->name == name) return command;
   }
   return nullptr;

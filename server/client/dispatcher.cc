@@ -155,6 +155,13 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   return outcome;
 }
 
+DispatchOutcome Dispatcher::CheckStep(PreparedCommand& prepared) {
+  if (!Admit(prepared)) return DispatchOutcome::kRejected;
+  session_.info.last_command = prepared.command;
+  return MustWait(*prepared.command, prepared.parsed.args) ? DispatchOutcome::kPostponed
+                                                           : DispatchOutcome::kSubmitted;
+}
+
 // Returns false after rejecting the command, or after closing the session.
 inline bool Dispatcher::Admit(PreparedCommand& prepared) {
   const Args args = prepared.parsed.args;

@@ -385,6 +385,15 @@ void KeyCommands::Submit(const Destination& to, Deferred command) {
   sequencer_.Add(to, std::move(command));
 }
 
+void KeyCommands::SubmitStep(const Command& command, Args args, OnOutcome answer) {
+  Destination to;
+  if (const std::string_view error = Locate(command, args, to); !error.empty())
+    return answer(Outcome::Refused(error));
+  Deferred deferred = DeferredOf(CallFor(command, args, to.partition), to.slot);
+  deferred.answer = std::move(answer);
+  Submit(to, std::move(deferred));
+}
+
 DispatchOutcome KeyCommands::RunBlocking(const Command& command, Args args, const Destination& to) {
   PartitionCall call = CallFor(command, args, to.partition);
   if (state_.clustered()) call.began_ms = static_cast<int64_t>(state_.time.monotonic_ms);

@@ -63,6 +63,8 @@ class KeyCommands {
   bool MayReadStale(const Command& command) const;
   // Submits a command of this client whose answer is set.
   void Submit(const Destination& to, Deferred command);
+  // The same for an internal command on one key. Its reply must be reserved.
+  void SubmitStep(const Command& command, Args args, OnOutcome answer);
   // The client has all its replies, so a stale read can no longer overtake one of its commands.
   void OnIdle() { used_leader_ = false; }
   bool used_leader() const { return used_leader_; }

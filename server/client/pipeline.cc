@@ -74,15 +74,19 @@ bool Pipeline::ContinueLargeInput(bool more) {
     batch_.front() = {};  // It may have had millions of arguments.
   }
   if (more || status_.ended() || !protocol_error().empty()) return more;
-  const bool feeds = MayReadOn() && !later_.empty();
-  if (feeds) {
-    parser_.Feed(later_.front());
-    parser_.KeepUnread();
-    later_bytes_ -= later_.front().size();
-    later_.pop_front();
-  }
+  const bool had_upload = upload_ != nullptr;
+  const bool feeds = MayReadOn() && FeedLater();
   has_large_input_ = memory_.reading() || !later_.empty();
-  return feeds;
+  return feeds || (upload_ && !had_upload);
+}
+
+bool Pipeline::FeedLater() {
+  if (later_.empty()) return false;
+  parser_.Feed(later_.front());
+  parser_.KeepUnread();
+  later_bytes_ -= later_.front().size();
+  later_.pop_front();
+  return true;
 }
 
 // Holds the session if it returns false.
@@ -99,10 +103,13 @@ bool Pipeline::MayReadOn() {
 
 base::Grant Pipeline::CoverPartial() {
   const resp::Parser::Partial request = parser_.partial();
-  if (!memory_.MustCover(request)) return base::Grant::kYes;
+  if (!memory_.MustCover(request) || (upload_ && upload_->reads_string())) return base::Grant::kYes;
   const Command* command = context_.state.command_names.Find(request.name);
-  const bool is_write = command != nullptr && command->Has(kGrows) && !session_.multi.open;
-  return memory_.Cover(request, is_write ? base::MemoryUse::kWrite : base::MemoryUse::kRequest);
+  if (memory_.reading() || !Upload::IsNeeded(context_.state, session_, command, request))
+    return memory_.Cover(request);
+  upload_ = std::make_unique<Upload>(context_, session_, status_, replies_, dispatcher_, parser_,
+                                     *command);
+  return base::Grant::kYes;
 }
 
 bool Pipeline::Skip() {
@@ -111,7 +118,21 @@ bool Pipeline::Skip() {
   if (parser_.Next(ignored) != resp::Parser::Outcome::kCommand)
     return ContinueLargeInput(/*more=*/false);
   skips_ = false;
-  dispatcher_.Reject(nullptr, kNoMemoryForRequestError);
+  if (!upload_ || !upload_->is_answered()) dispatcher_.Reject(nullptr, kNoMemoryForRequestError);
+  upload_.reset();
+  return true;
+}
+
+bool Pipeline::ContinueUpload() {
+  size_ = 0;
+  if (!upload_->is_answered()) {
+    return upload_->Continue(later_bytes_, [this] { return FeedLater(); }) ||
+           ContinueLargeInput(/*more=*/false) || status_.held();
+  }
+  ++session_.info.commands;
+  memory_.Abandon();  // It has covered the arguments behind the string.
+  skips_ = !upload_->has_arrived();
+  skips_ ? parser_.DropPartial() : upload_.reset();
   return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <list>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -12,6 +13,7 @@
 #include "server/client/dispatcher.h"
 #include "server/client/flow_control.h"
 #include "server/client/request_memory.h"
+#include "server/client/upload.h"
 
 namespace server {
 
@@ -54,9 +56,11 @@ class Pipeline {
   const Command* Find(std::string_view name) const;
   void KeepForLater(std::string_view bytes);
   bool ContinueLargeInput(bool more);
+  bool FeedLater();
   bool MayReadOn();
   base::Grant CoverPartial();
   bool Skip();
+  bool ContinueUpload();
   bool ReadBatch();
   void ReadPostponed();
   void Prepare(PreparedCommand& prepared);
@@ -82,8 +86,9 @@ class Pipeline {
   std::list<std::string> later_;
   size_t later_bytes_ = 0;
   RequestMemory memory_{context_.state};
-  bool has_large_input_ = false;  // A request has memory, or `later_` has input.
-  bool skips_ = false;            // The current request was refused.
+  std::unique_ptr<Upload> upload_;  // Of the current request, or null.
+  bool has_large_input_ = false;    // A request has memory, or `later_` has input.
+  bool skips_ = false;              // The current request was refused.
 };
 
 }  // namespace server

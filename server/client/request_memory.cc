@@ -38,11 +38,11 @@ bool RequestMemory::MustCover(const resp::Parser::Partial& request) const {
          (request.received_bytes >= kUnaskedBytes && GuessedSize(request) > base::kUnreservedBytes);
 }
 
-base::Grant RequestMemory::Cover(const resp::Parser::Partial& request, base::MemoryUse use) {
-  if (!reading()) memory_ = base::Reservation(state_.memory, use);
+base::Grant RequestMemory::Cover(const resp::Parser::Partial& request) {
+  if (!reading()) memory_ = base::Reservation(state_.memory, base::MemoryUse::kRequest);
   request_.received_bytes = request.received_bytes;
   const base::Grant grant =
-      MissingFor(ReceivedSize(request)) == 0 ? base::Grant::kYes : Ask(request, use);
+      MissingFor(ReceivedSize(request)) == 0 ? base::Grant::kYes : Ask(request);
   if (grant == base::Grant::kYes) {
     memory_.Settle(request.received_bytes -
                    std::exchange(request_.settled_bytes, request.received_bytes));
@@ -60,7 +60,7 @@ base::Grant RequestMemory::Cover(const resp::Parser::Partial& request, base::Mem
   return grant;
 }
 
-base::Grant RequestMemory::Ask(const resp::Parser::Partial& request, base::MemoryUse use) {
+base::Grant RequestMemory::Ask(const resp::Parser::Partial& request) {
   const size_t received = ReceivedSize(request);
   if (request_.is_slow) return memory_.GrowOrWait(MissingFor(received + kRequestStepBytes));
   if (!request_.has_reserved && !has_priority_ && GuessedSize(request) <= kGuessedBytesMax) {
@@ -68,12 +68,11 @@ base::Grant RequestMemory::Ask(const resp::Parser::Partial& request, base::Memor
     if (grant != base::Grant::kNever) return grant;
   }
 
-  const base::MemoryBudget::State budget = state_.memory.state();
-  const size_t announced = AnnouncedSize(request);
-  const size_t whole = announced + (request.later_arguments != 0 ? kRequestStepBytes : 0);
+  const size_t whole =
+      AnnouncedSize(request) + (request.later_arguments != 0 ? kRequestStepBytes : 0);
   if (!has_priority_) {
     auto& is_taken = state_.counters.request_has_priority;
-    const size_t spare = budget.pool_bytes;
+    const size_t spare = state_.memory.state().pool_bytes;
     if (request_.deadline_ms == 0 && !is_taken && memory_.Grow(MissingFor(whole) + spare)) {
       memory_.ShrinkTo(memory_.bytes() - spare);
       return base::Grant::kYes;
@@ -86,13 +85,7 @@ base::Grant RequestMemory::Ask(const resp::Parser::Partial& request, base::Memor
     }
     has_priority_ = true;
   }
-  // A cache evicts only for bytes that keep arriving, and not at all for a hopeless request.
-  const size_t total = memory_.bytes() + MissingFor(announced);
-  const bool may_evict = use == base::MemoryUse::kWrite &&
-                         state_.settings->maxmemory_policy != MaxmemoryPolicy::kNoEviction &&
-                         total > budget.pool_bytes && total <= budget.limit_bytes / 2;
-  return memory_.GrowOrWait(
-      MissingFor(may_evict ? std::min(whole, 2 * received + kRequestStepBytes) : whole));
+  return memory_.GrowOrWait(MissingFor(whole));
 }
 
 void RequestMemory::KeepUntil(uint64_t marks) {

@@ -27,7 +27,7 @@ class RequestMemory {
 
   bool MustCover(const resp::Parser::Partial& request) const;
   // Whether more of the request may be read. After kLater, ask again. kNever ends the request.
-  base::Grant Cover(const resp::Parser::Partial& request, base::MemoryUse use);
+  base::Grant Cover(const resp::Parser::Partial& request);
   // The request has arrived. Its first copy is made next, and a handler may ask for that itself. A
   // script asks for all its copies.
   void BeforeRun(bool is_script) { memory_.Settle(is_script ? SIZE_MAX : request_.received_bytes); }
@@ -54,7 +54,7 @@ class RequestMemory {
     base::Reservation memory;
   };
 
-  base::Grant Ask(const resp::Parser::Partial& request, base::MemoryUse use);
+  base::Grant Ask(const resp::Parser::Partial& request);
   size_t MissingFor(size_t request_bytes) const;
   void EndPriority();
 

@@ -237,7 +237,7 @@ bool HttpServer::CanBufferBody(uint64_t bytes) {
   for (const auto& each : admitted_) bytes += (*each)->admitted_bytes();
   if (bytes > AdmittedBytesMax()) return false;
   const base::Grant grant =
-      base::Reservation(home_.state().memory, base::MemoryUse::kWrite).GrowOrWait(bytes);
+      base::Reservation(home_.state().memory, base::MemoryUse::kRequest).GrowOrWait(bytes);
   // On a full store, the command gets its error at once.
   return grant == base::Grant::kYes ||
          (admitted_.empty() && (grant == base::Grant::kNever || bytes <= http::kValueAtOnceBytes));
@@ -249,7 +249,7 @@ void HttpServer::LimitRequests(const HttpConnection& sender) {
   if (!sender.conversation().receives_body() || bytes <= sender.admitted_bytes()) return;
   // The body is copied when it grows, and into its command.
   if (held_bytes_ <= kHeldBytesMax &&
-      base::MayAllocate(home_.state().memory, base::MemoryUse::kWrite, 2 * bytes))
+      base::MayAllocate(home_.state().memory, base::MemoryUse::kRequest, 2 * bytes))
     return;
   const auto& largest = *std::ranges::max_element(connections_, {}, [](const auto& connection) {
     return connection->conversation().receives_body() ? connection->conversation().held_bytes() : 0;

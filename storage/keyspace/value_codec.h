@@ -18,6 +18,9 @@ using ItemPtr = std::unique_ptr<Item, ItemDeleter>;
 
 inline constexpr uint8_t kValueHasExpiry = 0x10;
 inline constexpr uint8_t kValueHasNote = 0x20;
+// What precedes the bytes of a string without an expiry or a note.
+inline constexpr std::string_view kPlainStringHead("\0", 1);
+static_assert(kPlainStringHead[0] == static_cast<char>(Type::kString));
 
 Error MalformedValue();
 

@@ -30,7 +30,7 @@ base::Grant AskToJoin(PeerFrame kind, size_t size, base::BudgetRef memory) {
     const bool fits = base::MayAllocate(memory, base::MemoryUse::kReplica, spare_bytes);
     return fits ? base::Grant::kYes : base::Grant::kNever;
   }
-  const auto use = kind == PeerFrame::kCall ? base::MemoryUse::kWrite : base::MemoryUse::kWork;
+  const auto use = kind == PeerFrame::kCall ? base::MemoryUse::kRequest : base::MemoryUse::kWork;
   return memory.AwaitRoom(use, spare_bytes, /*held_bytes=*/size);
 }
 

@@ -11,8 +11,7 @@ using base::MemoryUse;
 constexpr uint64_t kWaitPeriodMs = 200;  // Waiting work asks twice as often.
 constexpr size_t kWaitersMax = 64;       // The others join the queue when they ask again.
 
-bool IsRequest(MemoryUse use) { return use == MemoryUse::kRequest || use == MemoryUse::kWrite; }
-bool IsClientWork(MemoryUse use) { return use == MemoryUse::kWork || IsRequest(use); }
+bool IsClientWork(MemoryUse use) { return use == MemoryUse::kWork || use == MemoryUse::kRequest; }
 
 }  // namespace
 
@@ -48,6 +47,7 @@ base::MemoryBudget::State WorkPool::state() const {
   const std::lock_guard lock(mutex_);
   return {.limit_bytes = ceiling_,
           .pool_bytes = parts_.work(),
+          .request_bytes_max = parts_.request_max(),
           .reserved_bytes = totals_.held,
           .is_awaited = Awaited().bytes != 0 || !queue_.empty()};
 }
@@ -59,7 +59,7 @@ base::Grant WorkPool::Take(const Request& request) {
     totals_.held += request.bytes;
     totals_.unwritten += request.bytes;
     if (IsClientWork(request.use)) totals_.work += request.bytes;
-    if (IsRequest(request.use)) totals_.requests += request.bytes;
+    if (request.use == MemoryUse::kRequest) totals_.requests += request.bytes;
     if (request.waits)
       std::erase_if(queue_, [&](const Waiter& each) { return each.bytes == request.bytes; });
     if (request.waits && request.bytes >= Awaited().bytes) waits_ = {};
@@ -89,7 +89,7 @@ void WorkPool::Return(MemoryUse use, size_t bytes) {
   assert(bytes <= totals_.held - totals_.unwritten);
   totals_.held -= bytes;
   if (IsClientWork(use)) totals_.work -= bytes;
-  if (IsRequest(use)) totals_.requests -= bytes;
+  if (use == MemoryUse::kRequest) totals_.requests -= bytes;
   assert(totals_.requests <= totals_.work && totals_.work <= totals_.held);
   is_exact_ = false;
 }
@@ -128,7 +128,7 @@ bool WorkPool::Fits(const Request& request) {
   const uint64_t key_bytes =
       std::max(contents_.data_bytes, contents_.is_rebuilding ? contents_.key_part_bytes : 0);
   const uint64_t lasting = contents_.program_bytes + key_bytes + parts_.upkeep();
-  if (IsRequest(request.use) && totals_.requests > request.held_bytes &&
+  if (request.use == MemoryUse::kRequest && totals_.requests > request.held_bytes &&
       totals_.requests + request.bytes > Excess(ceiling_, lasting))
     return false;
   // Callers estimate their sizes, so a measurement is trusted for a quarter of what it has found.
@@ -153,7 +153,7 @@ bool WorkPool::TakesTurn(const Request& request) const {
   const bool is_alone = totals_.unwritten < request.held_bytes + parts_.upkeep() / 4;
   const bool is_small = request.held_bytes + request.bytes <= parts_.upkeep();
   const uint64_t limit = std::min(ceiling_ + parts_.overrun(), Survivable());
-  return IsRequest(request.use) && request.waits && is_alone && is_small &&
+  return request.use == MemoryUse::kRequest && request.waits && is_alone && is_small &&
          contents_.unreserved_bytes > parts_.work() / 2 &&
          request.bytes <= measure_(limit, /*purges=*/false);
 }
@@ -166,11 +166,12 @@ uint64_t WorkPool::MarginFor(const Request& request) const {
   if (!IsClientWork(request.use)) return kept;
   // One piece of work may borrow all that the keys do not use. A crowd leaves them half of that.
   const uint64_t alike =
-      IsRequest(request.use) ? totals_.requests : totals_.work - totals_.requests;
+      request.use == MemoryUse::kRequest ? totals_.requests : totals_.work - totals_.requests;
   const uint64_t borrowed = Excess(alike, request.held_bytes + parts_.work());
   // Work that has begun does not queue, because the first in the queue may wait for its end.
-  const bool queues = IsRequest(request.use) && request.waits && request.held_bytes == 0 &&
-                      !queue_.empty() && request.bytes != queue_.front().bytes;
+  const bool queues = request.use == MemoryUse::kRequest && request.waits &&
+                      request.held_bytes == 0 && !queue_.empty() &&
+                      request.bytes != queue_.front().bytes;
   return kept + borrowed + (queues ? queue_.front().bytes : 0);
 }
 

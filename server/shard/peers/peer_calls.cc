@@ -138,7 +138,7 @@ bool PeerCalls::Reserve(Deferred& command) {
     return true;
   }
   const base::BudgetRef budget = loop_.state().memory;
-  const base::MemoryUse use = row.Has(kGrows) ? base::MemoryUse::kWrite : base::MemoryUse::kRequest;
+  const base::MemoryUse use = base::MemoryUse::kRequest;
   const size_t all_bytes = RequestCopies(/*clustered=*/true, loop_.state().shards) * command.bytes;
   const size_t own_bytes = kExistingCopies * command.bytes;
   auto memory = std::make_shared<base::Reservation>(budget, use);

@@ -3,6 +3,7 @@
 import argparse
 import concurrent.futures
 import itertools
+import random
 import socket
 import sys
 import time
@@ -71,6 +72,9 @@ class PromisedNodes(Nodes):
         """The program grows by a few megabytes when it first runs some code."""
         evicted = self.evicted_bytes_of(work)
         expect(evicted <= stored_bytes + 4 * MB, True, f"{evicted} bytes are evicted for {stored_bytes}")
+
+    def master(self) -> Server:
+        return next(node for node in self.servers if node.call("ROLE")[0] == b"master")
 
     def through(self, node: Server, commands: Sequence[Command]) -> Any:
         with resp.Connection(node.port, timeout=self.options.timeout) as client:
@@ -150,6 +154,24 @@ def write(nodes: PromisedNodes) -> None:
             def work() -> None:
                 expect(nodes.through(node, commands), reply, f"{name} through {node.name}")
             nodes.expect_no_eviction(work, nodes.size * 5 // 4) if nodes.is_cache else work()
+
+
+def store_a_huge_string(nodes: PromisedNodes) -> None:
+    """It is larger than the pool, and a store has room for it only once."""
+    value = random.randbytes(nodes.bytes // 5)
+    if not nodes.is_cache:
+        nodes.run([("SETRANGE", f"room{number}", len(value) // 8, "x") for number in range(10)])
+        nodes.make_full()
+        nodes.call("DEL", *(f"room{number}" for number in range(10)))
+    for node in nodes.servers:
+        if nodes.is_cache:
+            nodes.make_full()
+        wait_until(lambda: nodes.send([("SET", "small", 1)]) == ["OK"], nodes.options.timeout, "there is room")
+        nodes.expect_no_eviction(lambda: expect(nodes.through(node, [("SET", "new", value)]), "OK", node.name),
+                                 len(value))
+        expect(nodes.through(nodes.master(), [("GET", "new")]) == value, True, f"the value through {node.name}")
+        nodes.call("DEL", "new")
+        nodes.wait_for_rest()
 
 
 def work_side_by_side(nodes: PromisedNodes) -> None:
@@ -245,7 +267,7 @@ def give_all_keys_a_deadline(nodes: PromisedNodes) -> None:
 CASES: dict[str, Callable[[PromisedNodes], None]] = {
     "read": read_and_run, "take": take, "write": write, "side_by_side": work_side_by_side, "too_large": exceed_the_pool,
     "union": unite_large_sets, "pause": pause_during_a_reply, "deadlines": give_all_keys_a_deadline,
-    "crowd": overwrite_in_a_crowd,
+    "crowd": overwrite_in_a_crowd, "huge": store_a_huge_string,
 }
 
 

@@ -24,10 +24,10 @@ loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 44 --types 
 loom_test(limits.making_room 900 ${room})
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
           many_commands take_across own_writes list_end zset_end long_heads long_fields)
-loom_test(limits.promises 900 ${promises} --limit-mb 256 --cases read too_large union pause)
+loom_test(limits.promises 900 ${promises} --limit-mb 256 --cases read too_large union pause huge)
 loom_test(limits.promises_store 900 ${promises} --limit-mb 512 --profile store --cases deadlines)
 loom_test(limits.promises_forwarded 900 ${promises} --limit-mb 256 --profile store --partitions 1
-          --cases read write crowd)
+          --cases read write crowd huge)
 loom_test(limits.promises_crowd 900 ${promises} --limit-mb 256 --partitions 1 --cases crowd)
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.hidden_limits 900 tests/run tests/system/limits/hidden_limits.py ${server} --limit-mb 256)

@@ -105,7 +105,7 @@ TEST_CASE("work pool: endless work evicts nothing") {
   FullProcess cache(Kind::kCache);
   std::deque<Reservation> held;
   for (int tick = 0; tick < 500; ++tick, cache.Tick()) {
-    const MemoryUse use = tick % 2 == 0 ? MemoryUse::kWork : MemoryUse::kWrite;
+    const MemoryUse use = tick % 2 == 0 ? MemoryUse::kWork : MemoryUse::kRequest;
     if (held.emplace_back(cache.pool, use).GrowOrWait(kUnit) != Grant::kYes) continue;
     cache.work += kUnit;
     held.back().Settle();
@@ -139,9 +139,9 @@ TEST_CASE("work pool: a crowd does not borrow the room of keys that a snapshot w
   process.data = 0;
   process.is_rebuilding = true;
   process.Tick();
-  const Reservation first = process.Hold(MemoryUse::kWrite, 40 * kUnit);
-  const Reservation second = process.Hold(MemoryUse::kWrite, 30 * kUnit);
-  CHECK(Reservation(process.pool, MemoryUse::kWrite).GrowOrWait(10 * kUnit) == Grant::kLater);
+  const Reservation first = process.Hold(MemoryUse::kRequest, 40 * kUnit);
+  const Reservation second = process.Hold(MemoryUse::kRequest, 30 * kUnit);
+  CHECK(Reservation(process.pool, MemoryUse::kRequest).GrowOrWait(10 * kUnit) == Grant::kLater);
   process.Tick();
   CHECK(process.keys.bytes() == 400 * kUnit);
 }
@@ -238,13 +238,13 @@ TEST_CASE("work pool: a refused write evicts what it stores, and a hopeless one 
   CHECK(cache.keys.bytes() == 400 * kUnit);
 }
 
-TEST_CASE("work pool: the request of a large write evicts only what exceeds the pool") {
+TEST_CASE("work pool: a checkpoint's long record evicts only what exceeds the pool") {
   FullProcess cache(Kind::kCache);
-  Reservation write(cache.pool, MemoryUse::kWrite);
-  CHECK(write.GrowOrWait(257 * kUnit) == Grant::kNever);
-  CHECK(write.GrowOrWait(100 * kUnit) == Grant::kLater);
+  Reservation record(cache.pool, MemoryUse::kUpkeep);
+  CHECK(record.GrowOrWait(257 * kUnit) == Grant::kNever);
+  CHECK(record.GrowOrWait(100 * kUnit) == Grant::kLater);
   cache.Tick();
-  CHECK(write.GrowOrWait(100 * kUnit) == Grant::kYes);
+  CHECK(record.GrowOrWait(100 * kUnit) == Grant::kYes);
   cache.Tick();
   CHECK(cache.data == 370 * kUnit);
 }

@@ -1,0 +1,66 @@
+// Stores a string whose request has no room for its copies (docs/internals/large-values.md).
+//
+// The string goes to its key's leader in pieces as it arrives, and becomes a staged value there.
+// The command runs last, and gets that value. One step is under way at a time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "base/lifetime.h"
+#include "server/client/dispatcher.h"
+
+namespace server {
+
+class Upload {
+ public:
+  // `command` is that of the request, or null.
+  static bool IsNeeded(const ShardState& state, const Session& session, const Command* command,
+                       const resp::Parser::Partial& request);
+
+  // The parser's partial request must need an upload.
+  Upload(const SessionContext& context, Session& session, SessionStatus& status, Replies& replies,
+         Dispatcher& dispatcher, resp::Parser& parser, const Command& command);
+
+  // Takes the next step or holds the session. Returns false if the parser needs input first.
+  // `feed` gives the parser the next part of `later_bytes`, and returns false if there is none.
+  bool Continue(size_t later_bytes, base::FunctionRef<bool()> feed);
+
+  bool reads_string() const;
+  bool has_arrived() const { return has_arrived_; }  // The whole request.
+  bool is_answered() const { return is_answered_; }
+
+ private:
+  void Read();
+  PreparedCommand Prepare() const;
+  bool MayProceed();
+  bool Reserve(size_t piece_bytes);
+  void SendPiece();
+  void Finish();
+  void Submit(const Command& step, Args args, std::function<bool(Outcome&)> is_answer);
+  void Refuse(std::string_view error);
+  void OnAnswered();
+
+  const SessionContext& context_;
+  Session& session_;
+  SessionStatus& status_;
+  Replies& replies_;
+  Dispatcher& dispatcher_;
+  resp::Parser& parser_;
+  const Command& command_;
+  const std::string id_;
+  const std::string size_;  // Of the staged value's encoding.
+  std::vector<std::string>
+      args_;  // As far as they have arrived, with a placeholder for the string.
+  std::string piece_;
+  uint64_t sent_bytes_ = 0;
+  base::Reservation memory_{context_.state.memory, base::MemoryUse::kRequest};
+  bool has_arrived_ = false;
+  bool is_answered_ = false;
+  base::Lifetime lifetime_;  // The leader keeps the staged value as long.
+};
+
+}  // namespace server
