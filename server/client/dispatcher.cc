@@ -155,11 +155,18 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
   return outcome;
 }
 
-DispatchOutcome Dispatcher::CheckStep(PreparedCommand& prepared) {
-  if (!Admit(prepared)) return DispatchOutcome::kRejected;
+bool Dispatcher::AdmitStep(PreparedCommand& prepared) {
+  if (!Admit(prepared)) return false;
   session_.info.last_command = prepared.command;
-  return MustWait(*prepared.command, prepared.parsed.args) ? DispatchOutcome::kPostponed
-                                                           : DispatchOutcome::kSubmitted;
+  (void)MustWait(*prepared.command, prepared.parsed.args);
+  return true;
+}
+
+void Dispatcher::ReportUploaded(const PreparedCommand& prepared, size_t bytes) {
+  if (context_.stats.IsLargeRequest(bytes))
+    context_.stats.OnLarge(kLargeRequestLog, *prepared.command, prepared.parsed.args, bytes,
+                           session_);
+  if (state_.monitored()) ShowToMonitors(prepared);
 }
 
 // Returns false after rejecting the command, or after closing the session.

@@ -25,9 +25,10 @@ class Dispatcher {
 
   // Replaces a container such as CONFIG by its subcommand.
   DispatchOutcome Dispatch(PreparedCommand& prepared);
-  // Only checks the command, for a step of an Upload. Returns kSubmitted if the step may be sent.
-  DispatchOutcome CheckStep(PreparedCommand& prepared);
-  void ShowToMonitors(const PreparedCommand& prepared);
+  // Checks the command of an Upload before each step. Returns false after rejecting it, and may
+  // hold the session otherwise.
+  bool AdmitStep(PreparedCommand& prepared);
+  void ReportUploaded(const PreparedCommand& prepared, size_t bytes);  // To MONITOR and COMMANDLOG.
   // `command` is null if it is unknown. Always returns false.
   [[gnu::cold]] bool Reject(const Command* command, std::string_view error);
 
@@ -50,6 +51,7 @@ class Dispatcher {
   DispatchOutcome Enqueue(const Command& command, Args args);
   base::Grant AskToQueue(size_t bytes) const;
   std::string_view RefusalToQueue(const Command& command, Args args);
+  void ShowToMonitors(const PreparedCommand& prepared);
 
   const SessionContext& context_;
   const ShardState& state_;

@@ -104,11 +104,10 @@ bool Pipeline::MayReadOn() {
 base::Grant Pipeline::CoverPartial() {
   const resp::Parser::Partial request = parser_.partial();
   if (!memory_.MustCover(request) || (upload_ && upload_->reads_string())) return base::Grant::kYes;
-  const Command* command = context_.state.command_names.Find(request.name);
-  if (memory_.reading() || !Upload::IsNeeded(context_.state, session_, command, request))
+  if (upload_ || memory_.Covers(request) || !Upload::IsNeeded(context_.state, session_, parser_))
     return memory_.Cover(request);
-  upload_ = std::make_unique<Upload>(context_, session_, status_, replies_, dispatcher_, parser_,
-                                     *command);
+  memory_.Abandon();
+  upload_ = std::make_unique<Upload>(context_, session_, status_, replies_, dispatcher_, parser_);
   return base::Grant::kYes;
 }
 
@@ -132,7 +131,11 @@ bool Pipeline::ContinueUpload() {
   ++session_.info.commands;
   memory_.Abandon();  // It has covered the arguments behind the string.
   skips_ = !upload_->has_arrived();
-  skips_ ? parser_.DropPartial() : upload_.reset();
+  if (skips_) {
+    parser_.DropPartial();
+  } else {
+    upload_.reset();
+  }
   return true;
 }
 

@@ -38,6 +38,10 @@ bool RequestMemory::MustCover(const resp::Parser::Partial& request) const {
          (request.received_bytes >= kUnaskedBytes && GuessedSize(request) > base::kUnreservedBytes);
 }
 
+bool RequestMemory::Covers(const resp::Parser::Partial& request) const {
+  return MissingFor(AnnouncedSize(request)) == 0;
+}
+
 base::Grant RequestMemory::Cover(const resp::Parser::Partial& request) {
   if (!reading()) memory_ = base::Reservation(state_.memory, base::MemoryUse::kRequest);
   request_.received_bytes = request.received_bytes;

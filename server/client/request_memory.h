@@ -26,6 +26,7 @@ class RequestMemory {
   RequestMemory& operator=(const RequestMemory&) = delete;
 
   bool MustCover(const resp::Parser::Partial& request) const;
+  bool Covers(const resp::Parser::Partial& request) const;  // As far as it is announced.
   // Whether more of the request may be read. After kLater, ask again. kNever ends the request.
   base::Grant Cover(const resp::Parser::Partial& request);
   // The request has arrived. Its first copy is made next, and a handler may ask for that itself. A

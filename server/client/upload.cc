@@ -34,37 +34,41 @@ void DropAfterUpload(Services& services, const base::Lifetime::Token& upload,
 
 }  // namespace
 
-bool Upload::IsNeeded(const ShardState& state, const Session& session, const Command* command,
-                      const resp::Parser::Partial& request) {
-  if (command == nullptr || command->string_at == 0 || request.arguments != command->string_at + 1)
-    return false;
-  if (session.multi.open ||
+bool Upload::IsNeeded(const ShardState& state, const Session& session, const resp::Parser& parser) {
+  const resp::Parser::Partial request = parser.partial();
+  if (request.received_bytes > kUploadPieceBytes || session.multi.open ||
       request.announced_bytes - request.argument_bytes > kAlwaysAllowedKeyBytes)
     return false;
-  if (state.clustered() && state.topology->protocol_version <= kProtocolOf040) return false;
-  const base::MemoryBudget::State budget = state.memory.state();
-  const size_t copies_bytes =
-      RequestCopies(state.clustered(), state.shards) * request.argument_bytes;
-  return request.argument_bytes > budget.request_bytes_max &&
-         !base::MayAllocate(state.memory, base::MemoryUse::kRequest,
-                            copies_bytes + budget.pool_bytes);
+  const Command* command = state.command_names.Find(request.name);
+  if (command == nullptr || command->string_at == 0 ||
+      request.arguments != command->string_at + 1 ||
+      request.argument_bytes <= state.memory.state().request_bytes_max)
+    return false;
+  if (state.clustered()) {
+    if (state.topology->protocol_version <= kProtocolOf040) return false;
+    // This node does not know how much memory another leader has free.
+    const uint32_t partition = state.partition_map.OwnerOf(parser.CompleteArguments()[1]);
+    if (!state.Leads(partition) && state.settings->process_bytes_max() != 0) return true;
+  }
+  const size_t copies = RequestCopies(state.clustered(), state.shards);
+  return !base::MayAllocate(state.memory, base::MemoryUse::kRequest,
+                            copies * request.announced_bytes);
 }
 
 Upload::Upload(const SessionContext& context, Session& session, SessionStatus& status,
-               Replies& replies, Dispatcher& dispatcher, resp::Parser& parser,
-               const Command& command)
+               Replies& replies, Dispatcher& dispatcher, resp::Parser& parser)
     : context_(context),
       session_(session),
       status_(status),
       replies_(replies),
       dispatcher_(dispatcher),
       parser_(parser),
-      command_(command),
+      command_(*context.state.command_names.Find(parser.partial().name)),
       id_(std::to_string(base::RandomBits())),
       size_(std::to_string(storage::kPlainStringHead.size() + parser.partial().argument_bytes)),
       args_(parser.CompleteArguments()),
       piece_(storage::kPlainStringHead) {
-  args_[0] = command.name;  // The client may know it by another name.
+  args_[0] = command_.name;  // The client may know it by another name.
   args_.push_back("(" + std::to_string(parser.partial().argument_bytes) + " bytes, upload " + id_ +
                   ")");
   DropAfterUpload(context.services, lifetime_.token(), args_[1], id_);
@@ -80,7 +84,9 @@ bool Upload::Continue(size_t later_bytes, base::FunctionRef<bool()> feed) {
   Read();
   const size_t waiting_bytes = piece_.size() + (reads_string() ? later_bytes : 0);
   if (!has_arrived_ && waiting_bytes < RequestMemory::kUnaskedBytes) return false;
-  if (!MayProceed() || !Reserve(std::min(waiting_bytes, kUploadPieceBytes))) return true;
+  Check();
+  if (!is_answered_ && !status_.held()) Reserve(std::min(waiting_bytes, kUploadPieceBytes));
+  if (is_answered_ || status_.held() || status_.ended()) return true;
   while (piece_.size() < kUploadPieceBytes && reads_string() && feed()) Read();
   if (!piece_.empty()) {
     SendPiece();
@@ -93,7 +99,7 @@ bool Upload::Continue(size_t later_bytes, base::FunctionRef<bool()> feed) {
 }
 
 void Upload::Read() {
-  if (has_arrived_) return;
+  if (has_arrived_ || piece_.size() >= kUploadPieceBytes) return;
   resp::Parser::Command request;
   has_arrived_ = parser_.Next(request) == resp::Parser::Outcome::kCommand;
   if (has_arrived_) {
@@ -114,26 +120,19 @@ PreparedCommand Upload::Prepare() const {
 
 // Each step is a write of the client. Its rights may end, or a pause may begin, between two of
 // them.
-bool Upload::MayProceed() {
+void Upload::Check() {
+  if (replies_.awaited() != 0) return status_.Add(Hold::kDrain);  // They may wait for memory too.
   PreparedCommand prepared = Prepare();
-  const DispatchOutcome outcome = dispatcher_.CheckStep(prepared);
-  if (outcome == DispatchOutcome::kRejected) OnAnswered();
-  return outcome == DispatchOutcome::kSubmitted;
+  if (!dispatcher_.AdmitStep(prepared)) OnAnswered();
 }
 
-bool Upload::Reserve(size_t piece_bytes) {
+void Upload::Reserve(size_t piece_bytes) {
   const size_t bytes = RequestCopies(/*clustered=*/true, context_.state.shards) * piece_bytes;
-  if (memory_.Grow(bytes)) {
-    replies_.retry().End();
-    return true;
-  }
-  if (replies_.retry().Wait(bytes, [this] { status_.Release(Hold::kRequestMemory); })) {
-    status_.Add(Hold::kRequestMemory);
-  } else {
-    replies_.retry().End();
-    Refuse(kNoMemoryForRequestError);
-  }
-  return false;
+  if (memory_.Grow(bytes)) return replies_.retry().End();
+  if (replies_.retry().Wait(bytes, [this] { status_.Release(Hold::kRequestMemory); }))
+    return status_.Add(Hold::kRequestMemory);
+  replies_.retry().End();
+  Refuse(kNoMemoryForRequestError);
 }
 
 void Upload::SendPiece() {
@@ -152,7 +151,7 @@ void Upload::Finish() {
   PreparedCommand prepared = Prepare();
   // A reply with the old value would need an undo, which does not cover staged values.
   if (WriteReturnsValues(command_, prepared.parsed.args)) return Refuse(kNoMemoryForRequestError);
-  if (context_.state.monitored()) dispatcher_.ShowToMonitors(prepared);
+  dispatcher_.ReportUploaded(prepared, sent_bytes_);
   std::vector<std::string_view> args = {commands::kUploadFinish.name, args_[1], id_, size_};
   args.append_range(args_);
   Submit(commands::kUploadFinish, args, [](Outcome&) { return true; });

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -17,13 +17,12 @@ namespace server {
 
 class Upload {
  public:
-  // `command` is that of the request, or null.
-  static bool IsNeeded(const ShardState& state, const Session& session, const Command* command,
-                       const resp::Parser::Partial& request);
+  // For the parser's partial request, whose memory is not reserved yet.
+  static bool IsNeeded(const ShardState& state, const Session& session, const resp::Parser& parser);
 
   // The parser's partial request must need an upload.
   Upload(const SessionContext& context, Session& session, SessionStatus& status, Replies& replies,
-         Dispatcher& dispatcher, resp::Parser& parser, const Command& command);
+         Dispatcher& dispatcher, resp::Parser& parser);
 
   // Takes the next step or holds the session. Returns false if the parser needs input first.
   // `feed` gives the parser the next part of `later_bytes`, and returns false if there is none.
@@ -36,8 +35,9 @@ class Upload {
  private:
   void Read();
   PreparedCommand Prepare() const;
-  bool MayProceed();
-  bool Reserve(size_t piece_bytes);
+  // These two hold the session or answer the command if the next step cannot be sent now.
+  void Check();
+  void Reserve(size_t piece_bytes);
   void SendPiece();
   void Finish();
   void Submit(const Command& step, Args args, std::function<bool(Outcome&)> is_answer);
@@ -53,8 +53,8 @@ class Upload {
   const Command& command_;
   const std::string id_;
   const std::string size_;  // Of the staged value's encoding.
-  std::vector<std::string>
-      args_;  // As far as they have arrived, with a placeholder for the string.
+  // As far as they have arrived, with a placeholder for the string.
+  std::vector<std::string> args_;
   std::string piece_;
   uint64_t sent_bytes_ = 0;
   base::Reservation memory_{context_.state.memory, base::MemoryUse::kRequest};

@@ -106,11 +106,11 @@ void UploadFinish(Call& call) {
   const auto args = call.args.subspan(4);
   const Command* command = FindCommand(args[0]);
   if (!id || !size || command == nullptr || command->string_at == 0 ||
-      !ArityFits(*command, args.size()))
+      !ArityFits(*command, args.size()) || args[1] != call.args[1])
     return call.reply.Error(kSyntaxError);
   const std::string name = StagedNameOf(call, *id);
   storage::StagedValue value(call.keyspace(), name);
-  if (StagedBytesOf(value) != *size) return call.reply.Error(kUploadLostError);
+  if (!value.exists() || value.added_bytes() != *size) return call.reply.Error(kUploadLostError);
 
   call.runner()->RunNested(*command, args, call.database(), call.reply);
   const storage::HashedKey key = call.Hash(call.args[1]);
@@ -119,13 +119,18 @@ void UploadFinish(Call& call) {
       stored->loaded().string() != args[command->string_at])
     return DropStaged(call, name);
 
+  auto staged = value.Take(key.key);
+  if (!staged) {  // Only a faulty peer sends pieces that do not add up.
+    call.LogEffect({"staged.drop", name});
+    return DeleteKey(call, key);
+  }
   const int64_t at_ms = stored->expire_at_ms();
   const uint32_t access = stored->access();
-  const std::string note = stored->has_note() ? stored->note().Encode() : "";
-  storage::Item* item = PublishAs(call, key, value.Take(key.key).value(), at_ms, access);
+  const std::string note = stored->note().Encode();
+  storage::Item* item = PublishAs(call, key, std::move(*staged), at_ms, access);
   call.LogEffect({"staged.publish", key.key, name, std::to_string(at_ms), std::to_string(access)});
   if (note.empty()) return;
-  call.db().Annotate(item, key, storage::Note::Decode(note).value());
+  call.db().Annotate(item, key, *storage::Note::Decode(note));
   call.LogEffect({"cache.note", key.key, note});
 }
 

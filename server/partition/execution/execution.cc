@@ -259,7 +259,8 @@ bool Execution::ReserveAllows(WriteKind kind, size_t request_bytes) {
   } else {
     request.command->handler(call);
   }
-  if (savepoint_ == nullptr) EndReserveWrite();  // Otherwise it may still be undone.
+  // Under a savepoint it may still be undone. A nested command has ended the write already.
+  if (savepoint_ == nullptr && reserve_write_) EndReserveWrite();
 }
 
 void Execution::EndReserveWrite() {

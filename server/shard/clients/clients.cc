@@ -184,6 +184,7 @@ void Clients::Flush() {
 }
 
 void Clients::OnSecond() {
+  context_.spare_batch.clear();  // Its commands may have had many arguments.
   draining_.Sweep();
   LimitSockets();
   connections_.ForEach([](Connection& connection) { connection.OnSecond(); });

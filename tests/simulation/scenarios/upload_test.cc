@@ -106,6 +106,40 @@ TEST_CASE("upload: a full cache evicts for the bytes that have arrived, and for 
   CHECK(pages() == left);
 }
 
+TEST_CASE("upload: it may end in the reserve of a store") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
+  fleet.Form();
+  Client client(fleet.cluster, fleet.Leader(0));
+  client.timeout = 60 * kSecond;
+  const uint64_t limit = InfoNumber(fleet, 1, "memory", "maxmemory");
+  for (int page = 0; KeyBytesOn(fleet, 1) + kUploadBytes < limit - limit / 18; ++page) {
+    client.Insist({"SET", std::to_string(page), std::string(60'000, '\0')});
+    fleet.Run(20 * kMillisecond);
+  }
+  CHECK(client.Call({"SET", "k", UploadValue('a')}).text == "OK");
+  CHECK(fleet.Ask(fleet.Leader(0), {"COMMANDLOG", "GET", "1", "LARGE-REQUEST"})
+            .contains(std::to_string(kUploadBytes)));
+  CHECK(client.Call({"SET", "other", UploadValue('a')}).text.starts_with("OOM"));
+  client.Insist({"DEL", "k"});
+  CHECK(fleet.cluster.Settle());
+}
+
+TEST_CASE("upload: a node with free memory does not send the whole request to a full leader") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "allkeys-lru"));
+  fleet.Form();
+  const Seat large = fleet.Leader(0) % 3 + 1;
+  fleet.Shutdown(large);
+  fleet.node(large).hardware.container_bytes *= 3;
+  fleet.node(large).settings["maxmemory-work"] = "14mb";
+  fleet.StartStopped();
+  Client client(fleet.cluster, large);
+  client.timeout = 60 * kSecond;
+  for (int page = 0; page < 1000; ++page)
+    client.Insist({"SET", std::to_string(page), std::string(60'000, '\0')});
+  REQUIRE(fleet.Leader(0) != large);
+  CHECK(client.Call({"SET", "k", UploadValue('a')}).text == "OK");
+}
+
 TEST_CASE("upload: it outlasts a failover, and leaves nothing behind if it does not end") {
   Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
   fleet.Form();
