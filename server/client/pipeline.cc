@@ -104,7 +104,7 @@ bool Pipeline::MayReadOn() {
 base::Grant Pipeline::CoverPartial() {
   const resp::Parser::Partial request = parser_.partial();
   if (!memory_.MustCover(request) || (upload_ && upload_->reads_string())) return base::Grant::kYes;
-  if (upload_ || memory_.Covers(request) || !Upload::IsNeeded(context_.state, session_, parser_))
+  if (upload_ || memory_.Covers(request) || !Upload::IsNeeded(context_, session_, parser_))
     return memory_.Cover(request);
   memory_.Abandon();
   upload_ = std::make_unique<Upload>(context_, session_, status_, replies_, dispatcher_, parser_);

@@ -20,6 +20,10 @@ size_t ReceivedSize(const resp::Parser::Partial& request) {
   return request.received_bytes + kBytesPerArgument * request.arguments;
 }
 
+size_t WholeSize(const resp::Parser::Partial& request) {
+  return AnnouncedSize(request) + (request.later_arguments != 0 ? kRequestStepBytes : 0);
+}
+
 // Generous, because a request that outgrows it has to wait while it holds memory.
 size_t GuessedSize(const resp::Parser::Partial& request) {
   const size_t average = AnnouncedSize(request) / std::max<size_t>(request.arguments, 1);
@@ -27,6 +31,10 @@ size_t GuessedSize(const resp::Parser::Partial& request) {
 }
 
 }  // namespace
+
+size_t RequestMemory::BytesFor(const ShardState& state, const resp::Parser::Partial& request) {
+  return WholeSize(request) * RequestCopies(state.clustered(), state.shards);
+}
 
 size_t RequestMemory::MissingFor(size_t request_bytes) const {
   const size_t bytes = request_bytes * RequestCopies(state_.clustered(), state_.shards);
@@ -72,8 +80,7 @@ base::Grant RequestMemory::Ask(const resp::Parser::Partial& request) {
     if (grant != base::Grant::kNever) return grant;
   }
 
-  const size_t whole =
-      AnnouncedSize(request) + (request.later_arguments != 0 ? kRequestStepBytes : 0);
+  const size_t whole = WholeSize(request);
   if (!has_priority_) {
     auto& is_taken = state_.counters.request_has_priority;
     const size_t spare = state_.memory.state().pool_bytes;

@@ -26,6 +26,8 @@ class RequestMemory {
   RequestMemory& operator=(const RequestMemory&) = delete;
 
   bool MustCover(const resp::Parser::Partial& request) const;
+  // What Cover needs for all copies of the request.
+  static size_t BytesFor(const ShardState& state, const resp::Parser::Partial& request);
   bool Covers(const resp::Parser::Partial& request) const;  // As far as it is announced.
   // Whether more of the request may be read. After kLater, ask again. kNever ends the request.
   base::Grant Cover(const resp::Parser::Partial& request);

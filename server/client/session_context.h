@@ -52,6 +52,8 @@ class SessionOwner {
   // How much a session reads from its sources for one write.
   virtual size_t write_bytes() const { return OutputSource::kPieceBytes; }
   virtual bool is_memory_critical() const { return false; }
+  // The memory that keys leave free on another node, by its last announcement. Work may use it.
+  virtual uint64_t UnusedOnPeer(raft::NodeId /*peer*/) const { return 0; }
   // Reads the clock behind ShardState::monotonic_ns.
   virtual uint64_t ReadNs() = 0;
   // The owner calls RunSlice for each session that it takes from the queue.

@@ -34,7 +34,9 @@ void DropAfterUpload(Services& services, const base::Lifetime::Token& upload,
 
 }  // namespace
 
-bool Upload::IsNeeded(const ShardState& state, const Session& session, const resp::Parser& parser) {
+bool Upload::IsNeeded(const SessionContext& context, const Session& session,
+                      const resp::Parser& parser) {
+  const ShardState& state = context.state;
   const resp::Parser::Partial request = parser.partial();
   if (request.received_bytes > kUploadPieceBytes || session.multi.open ||
       request.announced_bytes - request.argument_bytes > kAlwaysAllowedKeyBytes)
@@ -44,15 +46,15 @@ bool Upload::IsNeeded(const ShardState& state, const Session& session, const res
       request.arguments != command->string_at + 1 ||
       request.argument_bytes <= state.memory.state().request_bytes_max)
     return false;
+  const size_t bytes = RequestMemory::BytesFor(state, request);
   if (state.clustered()) {
     if (state.topology->protocol_version <= kProtocolOf040) return false;
-    // This node does not know how much memory another leader has free.
     const uint32_t partition = state.partition_map.OwnerOf(parser.CompleteArguments()[1]);
-    if (!state.Leads(partition) && state.settings->process_bytes_max() != 0) return true;
+    const PartitionPlacement* placement = state.PlacementOf(partition);
+    const raft::NodeId leader = placement != nullptr ? placement->last_leader : raft::kNobody;
+    if (leader != state.topology->self && context.owner.UnusedOnPeer(leader) < bytes) return true;
   }
-  const size_t copies = RequestCopies(state.clustered(), state.shards);
-  return !base::MayAllocate(state.memory, base::MemoryUse::kRequest,
-                            copies * request.announced_bytes);
+  return !base::MayAllocate(state.memory, base::MemoryUse::kRequest, bytes);
 }
 
 Upload::Upload(const SessionContext& context, Session& session, SessionStatus& status,
@@ -178,6 +180,7 @@ void Upload::Refuse(std::string_view error) {
 
 void Upload::OnAnswered() {
   is_answered_ = true;
+  session_.tracking.caching.reset();  // CLIENT CACHING applies to one command.
   lifetime_.End();
 }
 

@@ -18,7 +18,8 @@ namespace server {
 class Upload {
  public:
   // For the parser's partial request, whose memory is not reserved yet.
-  static bool IsNeeded(const ShardState& state, const Session& session, const resp::Parser& parser);
+  static bool IsNeeded(const SessionContext& context, const Session& session,
+                       const resp::Parser& parser);
 
   // The parser's partial request must need an upload.
   Upload(const SessionContext& context, Session& session, SessionStatus& status, Replies& replies,

@@ -183,6 +183,15 @@ void Clients::Flush() {
   connections_.FreeRemoved();
 }
 
+uint64_t Clients::UnusedOnPeer(raft::NodeId peer) const {
+  const auto shares = loop_.shared().memory_board.Peer(peer);
+  if (!shares) return 0;
+  if (shares->budget == 0) return UINT64_MAX;
+  uint64_t used = 0;
+  for (const ReplicaMemory& replica : shares->replicas) used += replica.bytes;
+  return Excess(shares->capacity, used);
+}
+
 void Clients::OnSecond() {
   context_.spare_batch.clear();  // Its commands may have had many arguments.
   draining_.Sweep();

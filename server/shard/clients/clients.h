@@ -98,6 +98,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   }
   size_t write_bytes() const override;
   bool is_memory_critical() const override;
+  uint64_t UnusedOnPeer(raft::NodeId peer) const override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
     Connection* found = connections_.Find(connection);
     return found != nullptr ? found->SendNow(parts) : 0;

@@ -140,6 +140,19 @@ TEST_CASE("upload: a node with free memory does not send the whole request to a 
   CHECK(client.Call({"SET", "k", UploadValue('a')}).text == "OK");
 }
 
+TEST_CASE("upload: nodes with free memory pass the request whole, so SET with GET works") {
+  Plan plan = UploadPlan(/*partitions=*/1, "noeviction");
+  plan.hardware.container_bytes *= 3;
+  plan.settings["maxmemory-work"] = "14mb";
+  Fleet fleet(plan);
+  fleet.Form();
+  fleet.Run(3 * kSecond);
+  Client client(fleet.cluster, fleet.Leader(0) % 3 + 1);
+  client.timeout = 60 * kSecond;
+  client.Insist({"SET", "k", "old"});
+  CHECK(client.Call({"SET", "k", UploadValue('a'), "GET"}).text == "old");
+}
+
 TEST_CASE("upload: it outlasts a failover, and leaves nothing behind if it does not end") {
   Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
   fleet.Form();
