@@ -154,6 +154,18 @@ TEST_CASE("full store: transactions across partitions leave room for other write
   CHECK(client.Call({"DEL", key(0, 0), key(1, 0)}).text == "2");
 }
 
+TEST_CASE("full store: a worker gets its lock while the application's SET is refused") {
+  Fleet fleet(FullStorePlan(1));
+  fleet.Form();
+  Client client(fleet.cluster);
+  int added = 0;
+  for (const size_t size : {2000U, 1U}) {
+    while (!IsError(client.Call({"SET", std::to_string(added), std::string(size, 's')})))
+      REQUIRE(++added < 2000);
+  }
+  CHECK(client.Call({"SET", "lock", std::string(32, 't'), "PX", "300000", "nx"}).text == "OK");
+}
+
 TEST_CASE("full store: a producer's work across partitions leaves room for that of a worker") {
   Fleet fleet(FullStorePlan(3));
   fleet.Form();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <functional>
+#include <ranges>
 
 #include "base/ascii.h"
 #include "server/call/key_positions.h"
@@ -14,11 +15,19 @@ uint64_t MixIntoKind(uint64_t hash, std::string_view text) {
   return hash * 31 + std::hash<std::string_view>()(text);
 }
 
+// Workers take their locks with it, and applications store their data with the plain form.
+bool IsSetIfAbsent(const Command& command, std::span<const std::string_view> args) {
+  return command.verb() == Verb::kSetString &&
+         std::ranges::any_of(args | std::views::drop(3), [](std::string_view option) {
+           return base::EqualsIgnoreCase(option, "nx");
+         });
+}
+
 }  // namespace
 
 WriteKind KindOf(const Command& command, std::span<const std::string_view> args) {
   if (IsScript(command)) return WriteKind{MixIntoKind(0, args[1])};
-  uint64_t hash = MixIntoKind(0, command.name);
+  uint64_t hash = MixIntoKind(0, IsSetIfAbsent(command, args) ? "setnx" : command.name);
   if (command.verb() != Verb::kGroupRead) return WriteKind{hash};
   const auto option = std::ranges::find_if(
       args, [](std::string_view arg) { return base::EqualsIgnoreCase(arg, "group"); });
