@@ -52,7 +52,9 @@ bool Upload::IsNeeded(const SessionContext& context, const Session& session,
     const uint32_t partition = state.partition_map.OwnerOf(parser.CompleteArguments()[1]);
     const PartitionPlacement* placement = state.PlacementOf(partition);
     const raft::NodeId leader = placement != nullptr ? placement->last_leader : raft::kNobody;
-    if (leader != state.topology->self && context.owner.UnusedOnPeer(leader) < bytes) return true;
+    // Nothing is reserved there while the request arrives, so it counts on only half.
+    if (leader != state.topology->self && context.owner.UnusedOnPeer(leader) / 2 < bytes)
+      return true;
   }
   return !base::MayAllocate(state.memory, base::MemoryUse::kRequest, bytes);
 }

@@ -185,7 +185,7 @@ void Clients::Flush() {
 
 uint64_t Clients::UnusedOnPeer(raft::NodeId peer) const {
   const auto shares = loop_.shared().memory_board.Peer(peer);
-  if (!shares) return 0;
+  if (!shares) return loop_.settings().process_bytes_max() == 0 ? UINT64_MAX : 0;
   if (shares->budget == 0) return UINT64_MAX;
   uint64_t used = 0;
   for (const ReplicaMemory& replica : shares->replicas) used += replica.bytes;
