@@ -80,13 +80,16 @@ size_t ReserveLoads(Partition& partition, const LockHolder& holder, base::Reserv
   size_t bytes = BytesToLoad(partition.keyspace(), holder.work);
   bytes -= std::min(bytes, holder.work_memory.bytes());
   if (bytes <= base::kUnreservedBytes) return 0;
-  // Beyond the limit, too little is left for what does not ask. So that comes last.
-  for (const base::MemoryUse use : {base::MemoryUse::kUpkeep, base::MemoryUse::kReplica}) {
+  const auto ask = [&](base::MemoryUse use) {
     memory = base::Reservation(partition.options().memory, use);
-    const base::Grant grant = memory.GrowOrWait(bytes);
-    if (grant != base::Grant::kNever) return grant == base::Grant::kLater ? bytes : 0;
-  }
-  return 0;
+    return memory.GrowOrWait(bytes);
+  };
+  // Beyond the limit, too little is left for what does not ask. So it first waits for room below.
+  constexpr uint64_t kBelowLimitMs = 10'000;
+  const bool has_time = partition.monotonic_ms() < holder.since_ms + kBelowLimitMs;
+  base::Grant grant = has_time ? ask(base::MemoryUse::kUpkeep) : base::Grant::kNever;
+  if (grant == base::Grant::kNever) grant = ask(base::MemoryUse::kReplica);
+  return grant == base::Grant::kLater ? bytes : 0;
 }
 
 // A move of slots and a stream for Redis replicas read whole effects from the entries.

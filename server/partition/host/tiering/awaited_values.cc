@@ -27,6 +27,13 @@ bool MayFindKeys(const Command& command, std::span<const std::string_view> args)
          (command.Has(kKeyPatterns) && UsesUnnamedKeys(command, args));
 }
 
+bool IsFinishStep(const Deferred& command) {
+  const PartitionCall* call = command.call ? command.call.get() : command.local_call.get();
+  if (call == nullptr || !commands::IsTransactionStep(*command.command)) return false;
+  const std::optional<StepRequest> step = StepRequestOf(*call);
+  return step && step->kind == StepRequest::Kind::kFinish;
+}
+
 }  // namespace
 
 bool AwaitedValues::MayAwait(KeyUse use) const {
@@ -87,7 +94,9 @@ bool AwaitedValues::ReserveReads(Deferred& command, size_t bytes) {
   const base::BudgetRef budget = partition_.options().memory;
   ColdValues& cold = command.cold;
   base::Reservation reads(budget, base::MemoryUse::kWork);
-  if (reads.Grow(bytes)) {
+  // Decided work cannot be refused, so its reads must leave the room that their values wait for.
+  if (reads.Grow(IsFinishStep(command) ? 2 * bytes : bytes)) {
+    reads.ShrinkTo(bytes);
     cold.arriving = std::make_shared<base::Reservation>(std::move(reads));
     return true;
   }
