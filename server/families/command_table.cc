@@ -114,7 +114,8 @@ constexpr uint64_t EndsOf(std::string_view name) {
   } else {
     for (const char c : name) ends = ends << 8 | static_cast<uint8_t>(c);
   }
-  // Each sum sets the highest bit of the bytes from a letter on.
+  // The highest bit of a byte is set in `from_a` if it is at least 'A', and in `beyond_z` if it is
+  // above 'Z'.
   constexpr uint64_t kEachByte = 0x0101010101010101;
   const uint64_t low_bits = ends & 0x7f * kEachByte;
   const uint64_t from_a = low_bits + (0x80 - 'A') * kEachByte;
