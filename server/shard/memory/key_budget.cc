@@ -38,8 +38,11 @@ void KeyBudget::Update(const Sample& sample) {
                                sample.data + sample.holes + program_bytes());
   // A store's writes stop at half of its reserve, so it has that much to lend without an error.
   const uint64_t lent = pool + (sample.is_store ? parts.overrun() : 0);
-  const uint64_t borrowed =
+  uint64_t borrowed =
       std::min(Excess(std::min(work, sample.reserved), lent), Excess(part_bytes_, sample.data));
+  // A full cache has nothing to lend. A leader keeps its keys a little below the budget, and would
+  // evict again each time that the budget has followed them down.
+  if (!sample.is_store && borrowed <= parts.overrun()) borrowed = 0;
   // Only work without a reservation can take more. It evicts once it endangers the process.
   const uint64_t excess = Excess(is_measurable ? work : 0, pool + parts.overrun());
   const uint64_t left = Excess(part_bytes_, std::max({borrowed, excess, sample.evicted_bytes}));

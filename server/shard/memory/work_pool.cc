@@ -125,8 +125,8 @@ size_t WorkPool::PlanRetry(const base::MemoryLack& lack) {
 bool WorkPool::Fits(const Request& request) {
   // A script takes its copies only when it runs. Too many admitted ones would wait for each other.
   // Nor may they take the room of keys that will return, or the leader would evict those.
-  const uint64_t key_bytes =
-      std::max(contents_.data_bytes, contents_.is_rebuilding ? contents_.key_part_bytes : 0);
+  const uint64_t key_bytes = std::max(contents_.data_bytes + KeptForKeys(request),
+                                      contents_.is_rebuilding ? contents_.key_part_bytes : 0);
   const uint64_t lasting = contents_.program_bytes + key_bytes + parts_.upkeep();
   if (request.use == MemoryUse::kRequest && totals_.requests > request.held_bytes &&
       totals_.requests + request.bytes > Excess(ceiling_, lasting))
@@ -164,15 +164,20 @@ uint64_t WorkPool::MarginFor(const Request& request) const {
   if (request.use == MemoryUse::kData)
     return std::max(parts_.upkeep(), Excess(kept, totals_.work + contents_.unreserved_bytes));
   if (!IsClientWork(request.use)) return kept;
-  // One piece of work may borrow all that the keys do not use. A crowd leaves them half of that.
-  const uint64_t alike =
-      request.use == MemoryUse::kRequest ? totals_.requests : totals_.work - totals_.requests;
-  const uint64_t borrowed = Excess(alike, request.held_bytes + parts_.work());
   // Work that has begun does not queue, because the first in the queue may wait for its end.
   const bool queues = request.use == MemoryUse::kRequest && request.waits &&
                       request.held_bytes == 0 && !queue_.empty() &&
                       request.bytes != queue_.front().bytes;
-  return kept + borrowed + (queues ? queue_.front().bytes : 0);
+  return kept + KeptForKeys(request) + (queues ? queue_.front().bytes : 0);
+}
+
+// One piece of work may borrow all that the keys do not use. A crowd leaves them half of that, or
+// each write would evict, and the crowd would borrow that room too.
+uint64_t WorkPool::KeptForKeys(const Request& request) const {
+  const uint64_t alike =
+      request.use == MemoryUse::kRequest ? totals_.requests : totals_.work - totals_.requests;
+  return std::min(Excess(alike, request.held_bytes),
+                  Excess(contents_.key_part_bytes, contents_.data_bytes) / 2);
 }
 
 // The same once all other work has ended.

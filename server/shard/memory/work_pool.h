@@ -76,6 +76,7 @@ class WorkPool : public base::MemoryBudget {
   bool Fits(const Request& request);
   bool TakesTurn(const Request& request) const;
   uint64_t MarginFor(const Request& request) const;
+  uint64_t KeptForKeys(const Request& request) const;
   uint64_t KeptFrom(base::MemoryUse use) const;
   uint64_t EvictedFor(const Request& request) const;
   uint64_t DataLeft(uint64_t evicted_bytes) const;

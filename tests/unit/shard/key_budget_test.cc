@@ -128,6 +128,17 @@ TEST_CASE("key budget: keys do not grow into what work has borrowed") {
   CHECK(process.budget.part_bytes() == 400 * kMb);
 }
 
+TEST_CASE("key budget: work does not borrow the slack that a leader leaves in a full cache") {
+  ModelProcess process;
+  process.sample.data = 396 * kMb;
+  process.sample.reserved = process.sample.unwritten = 90 * kMb;
+  for (int tick = 0; tick < 20; ++tick) {
+    process.Run(1);
+    process.sample.data = std::min(process.sample.data, process.budget.bytes() - 4 * kMb);
+  }
+  CHECK(process.sample.data == 396 * kMb);
+}
+
 TEST_CASE("key budget: a full store keeps its reserve while work borrows the rest of it") {
   ModelProcess process;
   process.sample.is_store = true;

@@ -134,6 +134,31 @@ TEST_CASE("work pool: one request may borrow all that the keys do not use, and a
   CHECK(store.pool.totals().held == 175 * kUnit);
 }
 
+TEST_CASE("work pool: a crowd borrows only half, also while its copies are yet to be made") {
+  FullProcess cache(Kind::kCache);
+  cache.data = 380 * kUnit;
+  cache.Tick();
+  std::deque<Reservation> crowd;
+  while (crowd.emplace_back(cache.pool, MemoryUse::kRequest).Grow(kUnit)) {
+    crowd.back().Settle();
+    cache.Tick();
+  }
+  cache.work = cache.pool.totals().held + cache.parts.upkeep();
+  cache.Tick();
+  CHECK(cache.keys.bytes() >= 390 * kUnit);
+}
+
+TEST_CASE("work pool: a crowd's requests and buffers borrow only half together") {
+  FullProcess cache(Kind::kCache);
+  cache.data = 380 * kUnit;
+  cache.Tick();
+  std::deque<Reservation> crowd;
+  while (crowd.emplace_back(cache.pool, MemoryUse::kRequest).Grow(3 * kUnit) &&
+         crowd.emplace_back(cache.pool, MemoryUse::kWork).Grow(kUnit)) {
+  }
+  CHECK(cache.pool.totals().held == 84 * kUnit);
+}
+
 TEST_CASE("work pool: a crowd does not borrow the room of keys that a snapshot will bring back") {
   FullProcess process(Kind::kCache);
   process.data = 0;
