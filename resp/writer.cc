@@ -97,10 +97,18 @@ void Writer::Postpone(size_t wanted_bytes) {
   error_at_ = begin_;
 }
 
+bool Writer::MayLend(size_t bytes) const {
+  if (borrowed_ == nullptr) return false;
+  return !lends_only_unpromised_ ||
+         (bytes > base::kUnreservedBytes && bytes > memory_.state().request_bytes_max);
+}
+
 bool Writer::LeavesElements(size_t count, size_t memory_bytes, bool with_scores) {
   constexpr size_t kBytesMin = 2 << 20;
-  constexpr size_t kElementBytesMax = 16 << 10;  // Each reader buffers whole elements.
-  if (borrowed_ == nullptr || memory_bytes < kBytesMin || memory_bytes > count * kElementBytesMax)
+  constexpr size_t kElementBytesMax = 16 << 10;    // Each reader buffers whole elements.
+  constexpr size_t kCountedBytesPerElement = 100;  // See maxmemory_request in the manual.
+  if (memory_bytes < kBytesMin || memory_bytes > count * kElementBytesMax ||
+      !MayLend(memory_bytes + count * kCountedBytesPerElement))
     return false;
   rest_ = with_scores ? Rest::kScoredElements : Rest::kElements;
   return true;
@@ -165,7 +173,7 @@ void Writer::Bulk(int64_t value) {
 }
 
 void Writer::StoredBulk(std::string_view bytes) {
-  if (bytes.size() < kBorrowedBytesMin || borrowed_ == nullptr) return Bulk(bytes);
+  if (bytes.size() < kBorrowedBytesMin || !MayLend(bytes.size())) return Bulk(bytes);
   assert(borrowed_->empty());  // A reply has only one such value.
   Header('$', static_cast<int64_t>(bytes.size()));
   *borrowed_ = bytes;

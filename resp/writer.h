@@ -67,12 +67,17 @@ class Writer {
   }
 
   // Lets StoredBulk leave a large value where it is. It then writes only the header and sets
-  // `value`, and the caller completes the reply before any key changes.
-  void Borrow(std::string_view& value) { borrowed_ = &value; }
+  // `value`, and the caller completes the reply before any key changes. With `only_unpromised`,
+  // the reply must also exceed the size that the memory budget always has room for.
+  void Borrow(std::string_view& value, bool only_unpromised = false) {
+    borrowed_ = &value;
+    lends_only_unpromised_ = only_unpromised;
+  }
   // For a handler that has written the header for all `count` elements of its first key. Returns
   // true if it must not write them, because the borrower will.
   bool LeavesElements(size_t count, size_t memory_bytes, bool with_scores = false);
   Rest rest() const { return rest_; }
+  bool has_lent() const { return rest_ >= Rest::kBulk && rest_ <= Rest::kScoredElements; }
 
   // These two surround a handler. Its reply asks `memory` as it grows, and EndReply replaces a
   // reply that has overflowed. The reply of a write that cannot be undone `is_final`: it never
@@ -114,6 +119,7 @@ class Writer {
  private:
   bool HasRoom(size_t bytes) { return out_->size() + bytes <= granted_end_ || Grow(bytes); }
   bool Grow(size_t bytes);
+  bool MayLend(size_t bytes) const;
   [[gnu::cold]] void Replace();
   void Append(const char* bytes, size_t size) {
     if (HasRoom(size)) out_->append(bytes, size);
@@ -126,6 +132,7 @@ class Writer {
   Rest rest_ = Rest::kNone;
   bool is_copied_ = false;
   bool is_final_ = false;
+  bool lends_only_unpromised_ = false;
   base::BudgetRef memory_ = base::kUnlimitedMemory;
   size_t begin_ = 0;
   size_t wanted_bytes_ = 0;  // After an overflow: estimates the memory for the whole reply.

@@ -158,25 +158,15 @@ void FlowControl::CheckLimitedOutput() {
 
 // On a full node, other clients may be waiting for the memory that this one holds.
 void FlowControl::CloseIfHoarding(bool progressed) {
-  constexpr int kUnreadSecondsMax = 10;
-  constexpr int kPinnedSecondsMax = 30;
-  constexpr size_t kPinnedBytesMax = 1 << 20;
-  const bool pins = replies_.queue().PinnedBytes() > kPinnedBytesMax;
+  const size_t pinned_bytes = replies_.queue().PinnedBytes();
   const size_t pieces = replies_.queue().source_bytes() != 0 ? OutputSource::kWriteBytesMax : 0;
   const size_t held_bytes = BufferedBytes() + backlog_bytes_;
   // MessageBacklog bounds what subscribers hold together.
   const size_t free_bytes = session_.subscriptions.any() ? base::kUnreservedBytes : kSmallBytes / 4;
-  const bool holds = pins || held_bytes > free_bytes + pieces;
-  unread_seconds_ = holds && !progressed && !stalled_.empty() ? unread_seconds_ + 1 : 0;
-  pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
-  if (unread_seconds_ < kUnreadSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return;
-  // Buffers are in the pool, where only waiting work misses them. A pinned value displaces keys.
-  const base::MemoryBudget::State budget = state_.memory.state();
-  const bool is_missed =
-      budget.is_awaited ||
-      (pins && !base::MayAllocate(state_.memory, base::MemoryUse::kWork,
-                                  budget.pool_bytes + replies_.queue().PinnedBytes()));
-  if (status_.closed() || session_.is_replica() || session_.modes.no_evict || !is_missed) return;
+  const bool holds = Hoarding::Pins(pinned_bytes) || held_bytes > free_bytes + pieces;
+  const bool is_stalled = holds && !progressed && !stalled_.empty();
+  if (!hoarding_.IsOverdue(is_stalled, pinned_bytes, state_.memory)) return;
+  if (status_.closed() || session_.is_replica() || session_.modes.no_evict) return;
   counters_.evicted_clients.Add();
   status_.Close({CloseReason::Kind::kLimit, "it reads too slowly while memory is short"});
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 
+#include "server/client/hoarding.h"
 #include "server/client/replies.h"
 #include "server/client/stalled_output.h"
 
@@ -73,8 +74,7 @@ class FlowControl {
   bool sends_first_ = false;
   base::Reservation memory_{state_.memory, base::MemoryUse::kWork};
   size_t backlog_bytes_ = 0;
-  int unread_seconds_ = 0;
-  int pinned_seconds_ = 0;
+  Hoarding hoarding_;
 };
 
 }  // namespace server

@@ -9,6 +9,7 @@
 #include "server/call/access.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
+#include "server/call/protocol_version.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
@@ -356,7 +357,11 @@ DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Des
   const Command& command = *prepared.command;
   const Args args = prepared.parsed.args;
   if (MayBlock(command, args)) return RunBlocking(command, args, to);
-  Deferred deferred = DeferredOf(CallFor(command, args, to.partition), to.slot);
+  PartitionCall call = CallFor(command, args, to.partition);
+  call.caller.downloads =
+      IsRepeatableRead(command) && UsesOneKey(command) &&
+      (!state_.clustered() || state_.topology->protocol_version > kProtocolOf040);
+  Deferred deferred = DeferredOf(std::move(call), to.slot);
   deferred.answer = replies_.Defer(command, deferred.call);
   Submit(to, std::move(deferred));
   return DispatchOutcome::kSubmitted;

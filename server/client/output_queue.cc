@@ -89,11 +89,15 @@ void OutputQueue::Push(std::string_view message, bool apart) {
 }
 
 void OutputQueue::Push(std::unique_ptr<OutputSource> source, bool continues) {
-  if (source->is_estimate()) estimated_bytes_ += source->bytes_left();
-  source_bytes_ += source->bytes_left();
-  outside_bytes_ += source->bytes_left();
+  AddSourceBytes(*source);
   marks_.push_back(
       {.replies = continues ? 0U : 1U, .order = last_reservation_, .source = std::move(source)});
+}
+
+void OutputQueue::AddSourceBytes(const OutputSource& source) {
+  if (source.is_estimate()) estimated_bytes_ += source.bytes_left();
+  source_bytes_ += source.bytes_left();
+  outside_bytes_ += source.bytes_left();
 }
 
 void OutputQueue::RemoveSourceBytes(const OutputSource& source, size_t bytes) {
@@ -104,7 +108,7 @@ void OutputQueue::RemoveSourceBytes(const OutputSource& source, size_t bytes) {
 
 void OutputQueue::Produce(size_t bytes) {
   std::string piece;
-  while (Ready().size() < bytes && is_at_source()) {
+  while (Ready().size() < bytes && MayProduce()) {
     std::unique_ptr<OutputSource>& source = marks_[first_].source;
     const size_t left_before = source->bytes_left();
     piece.clear();
@@ -190,6 +194,18 @@ void OutputQueue::FillPart(uint64_t reservation, std::string part) {
   base::Append(mark->reply, std::move(part));
 }
 
+void OutputQueue::FillPart(uint64_t reservation, std::unique_ptr<OutputSource> source) {
+  Mark* mark = FindUnfilled(reservation);
+  if (mark == nullptr) return;
+  AddSourceBytes(*source);
+  ++parts_;
+  Mark part{.order = reservation - 1,
+            .is_part = true,
+            .reply = std::exchange(mark->reply, {}),
+            .source = std::move(source)};
+  marks_.insert(marks_.begin() + (mark - marks_.data()), std::move(part));
+}
+
 void OutputQueue::InsertReady(std::string_view reply) {
   if (bytes_.size() > base::kCopiedStringBytesMax) [[unlikely]]
     base::MakeRoom(bytes_, bytes_.size() + reply.size());
@@ -211,7 +227,7 @@ void OutputQueue::AdoptReady(std::string reply) {
 }
 
 void OutputQueue::PopMark() {
-  ++marks_released_;
+  marks_[first_].is_part ? --parts_ : ++marks_released_;
   if (++first_ == marks_.size()) {
     marks_.clear();
     if (marks_.capacity() > kKeptMarks) marks_.shrink_to_fit();

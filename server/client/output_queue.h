@@ -52,7 +52,10 @@ class OutputQueue {
   void Push(std::string_view message, bool apart = false);
   // With `continues`, it is the rest of the reply that was just closed, and fails with it.
   void Push(std::unique_ptr<OutputSource> source, bool continues);
-  bool is_at_source() const { return source_bytes_ != 0 && marks_[first_].source != nullptr; }
+  // Whether a source is next, and Produce would not have to wait for it.
+  bool MayProduce() {
+    return source_bytes_ != 0 && marks_[first_].source && marks_[first_].source->Prepare();
+  }
   // Reads from the sources until that much is ready.
   void Produce(size_t bytes = OutputSource::kPieceBytes);
   void DropSources();  // For a client that cannot receive any more.
@@ -70,6 +73,7 @@ class OutputQueue {
   [[nodiscard]] bool FillWithCopy(uint64_t reservation, std::string_view reply);
   // Adds a part of the reply, which may leave before the rest. Fill appends to it.
   void FillPart(uint64_t reservation, std::string part);
+  void FillPart(uint64_t reservation, std::unique_ptr<OutputSource> source);
   bool IsLast(uint64_t reservation) const {
     return waits() && marks_.back().reservation == reservation;
   }
@@ -90,7 +94,7 @@ class OutputQueue {
   size_t allocated_bytes() const { return bytes_.capacity() + outside_bytes_ - source_bytes_; }
   bool waits() const { return !marks_.empty(); }
   // Every present reply may leave once `marks_released` has reached the present `marks_added`.
-  uint64_t marks_added() const { return marks_released_ + marks_.size() - first_; }
+  uint64_t marks_added() const { return marks_released_ + marks_.size() - first_ - parts_; }
   uint64_t marks_released() const { return marks_released_; }
   // False if nothing waits, or the first reply that does is an unfilled reservation.
   bool may_be_gated() const {
@@ -106,6 +110,7 @@ class OutputQueue {
     uint64_t order = 0;        // The last reservation up to this mark; Fill searches by it.
     bool filled = false;
     bool announced = false;
+    bool is_part = false;  // Of the next reservation. It does not count as a mark.
     std::string reply = {};
     std::unique_ptr<OutputSource> source = nullptr;
   };
@@ -117,6 +122,7 @@ class OutputQueue {
   void InsertReady(std::string_view reply);
   void AdoptReady(std::string reply);
   void PopMark();
+  void AddSourceBytes(const OutputSource& source);
   void RemoveSourceBytes(const OutputSource& source, size_t bytes);
   void DropSource(Mark& mark);
 
@@ -132,6 +138,7 @@ class OutputQueue {
   // A queue that starts at `first_`. A deque would allocate for every few marks.
   std::vector<Mark> marks_;
   size_t first_ = 0;
+  size_t parts_ = 0;  // See Mark::is_part.
   uint64_t marks_released_ = 0;
 };
 

@@ -37,6 +37,8 @@ class OutputSource {
                                                const ValueOptions& options);
 
   virtual ~OutputSource() = default;
+  // Whether Read may be called now. If not, the source wakes its session once it may.
+  virtual bool Prepare() { return true; }
   // Appends the next piece. Returns false if the output cannot be completed.
   [[nodiscard]] virtual bool Read(std::string& out) = 0;
   // It never grows, and may be an estimate. It is 0 only at the end.

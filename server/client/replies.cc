@@ -7,6 +7,7 @@
 #include "base/large_string.h"
 #include "resp/memory_errors.h"
 #include "server/call/replies.h"
+#include "server/client/downloads.h"
 #include "server/client/flushed_definitions.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
@@ -22,6 +23,14 @@ std::vector<std::string_view> ArgsOf(const CommandRun& run, const CommandRun::Un
                                                            : run.commands().CountArgs(unit.first));
   for (size_t i = 0; i < args.size(); ++i) args[i] = run.commands().Arg(unit.first, i);
   return args;
+}
+
+// What the client will get.
+size_t BytesOf(std::string_view reply) {
+  if (!DownloadTicket::IsIn(reply)) [[likely]]
+    return reply.size();
+  const DownloadTicket ticket = DownloadTicket::Parse(reply).value_or(DownloadTicket());
+  return ticket.head.size() + ticket.bytes;
 }
 
 }  // namespace
@@ -107,7 +116,7 @@ OnOutcome Replies::Defer(const Command& command, std::shared_ptr<const Partition
   Await();
   if (MayAskAllShards(command)) status_.Add(Hold::kAnswer);
   return status_.lifetime().Guard([this, id, call = std::move(call)](Outcome outcome) {
-    LogLarge(*id.command, call.get(), outcome.reply.size());
+    LogLarge(*id.command, call.get(), BytesOf(outcome.reply));
     OnReply(id, std::move(outcome));
   });
 }
@@ -157,7 +166,18 @@ void Replies::OnReply(const RequestId& id, Outcome outcome) {
     value_bytes_ = std::max(value_bytes_ / 2, outcome.reply.size());
   if (!Inspect(*id.command, outcome)) return Abandon();
   if (MayAskAllShards(*id.command)) status_.Release(Hold::kAnswer);
+  if (DownloadTicket::IsIn(outcome.reply)) [[unlikely]]
+    BeginDownload(id.reservation, std::exchange(outcome.reply, {}), id.discarded);
   OnFilled(queue_.Fill(id.reservation, id.discarded ? std::string() : std::move(outcome.reply)));
+}
+
+void Replies::BeginDownload(uint64_t reservation, std::string_view ticket, bool discards) {
+  std::optional<DownloadTicket> parsed = DownloadTicket::Parse(ticket);
+  if (!status_.Require(parsed && parsed->bytes != 0, "the ticket of a reply is damaged")) return;
+  auto source = context_.downloads.Begin(*parsed, [this] { status_.Activate(); });
+  if (discards) return;
+  queue_.FillPart(reservation, std::move(parsed->head));
+  queue_.FillPart(reservation, std::move(source));
 }
 
 size_t Replies::TakeFrom(CommandRun& run) {
@@ -180,9 +200,12 @@ size_t Replies::TakeFrom(CommandRun& run) {
     } else if (resp::IsError(reply)) [[unlikely]] {  // Its own error, which is only counted.
       CountFailure(*unit.command, reply);
     }
-    if (context_.stats.IsLargeReply(reply.size())) [[unlikely]]
-      context_.stats.OnLarge(kLargeReplyLog, *unit.command, ArgsOf(run, unit), reply.size(),
-                             session_);
+    if (const size_t bytes = BytesOf(reply); context_.stats.IsLargeReply(bytes)) [[unlikely]]
+      context_.stats.OnLarge(kLargeReplyLog, *unit.command, ArgsOf(run, unit), bytes, session_);
+    if (DownloadTicket::IsIn(reply)) [[unlikely]] {
+      queue_.FillPart(reservation, std::exchange(joined_, {}));
+      BeginDownload(reservation, std::exchange(reply, {}), unit.discards);
+    }
     if (ends && !unit.discards && joined_.empty() && reply.size() <= kCopiedBytesMax) {
       ++completed;
       return OnFilled(queue_.FillWithCopy(reservation, reply));

@@ -132,6 +132,7 @@ class Replies {
   bool AdmitPush(size_t bytes);
   bool Inspect(const Command& command, Outcome& outcome);
   bool MayRelay(const Command& command, size_t bytes) const;
+  void BeginDownload(uint64_t reservation, std::string_view ticket, bool discards);
   void OnFilled(bool was_awaited);
   void Abandon();
   void LogLarge(const Command& command, const PartitionCall* call, size_t bytes);

@@ -108,6 +108,7 @@ void Sequencer::ReserveInRun(bool stale) {
   options.local = stale || !options.caller.any_slot;
   options.needs_receipts = SeesOneRedis(state, session_);
   options.lacks_rooms = state.clustered() && state.topology->protocol_version <= kProtocolOf040;
+  options.downloads = !options.lacks_rooms;
   if (waiting_.empty() || !waiting_.back().takes_units() ||
       waiting_.back().run->options != options) {
     if (spare_.empty()) spare_.emplace_back();

@@ -20,6 +20,7 @@
 namespace server {
 
 class Coordinator;
+class Downloads;
 struct PreparedCommand;
 
 // The sessions of a thread that have reached Replies::kLittleForwardedBytes.
@@ -78,6 +79,7 @@ struct SessionContext {
   CommandStats& stats;
   SessionOwner& owner;
   Coordinator& coordinator;
+  Downloads& downloads;
   // A session borrows it while it runs commands, so that a crowd needs only one.
   std::vector<PreparedCommand>& spare_batch;
 };

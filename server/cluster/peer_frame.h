@@ -40,6 +40,7 @@ enum class PeerFrame : uint8_t {
   kKeys = 27,         // See key_messages.h.
   kCallRoom = 28,     // A call's header and a RoomAnswer: see reply_room.h.
   kWriteReply = 29,   // A kCallReply that must not be dropped, because its call cannot run again.
+  kDownload = 30,     // See download_message.h.
   kChallenge = 32,    // See link_proof.h for these three.
   kProof = 33,
   kRefusal = 34,  // "1" if the sender belongs to a cluster, else "0".

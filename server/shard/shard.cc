@@ -118,7 +118,8 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                 tracking_,
                 scripts_},
       session_context_{services_,      loop_.state(), hosts_,       call_sender_.forwarder(),
-                       command_stats_, clients_,      coordinator_, spare_batch_},
+                       command_stats_, clients_,      coordinator_, download_exchange_.downloads(),
+                       spare_batch_},
       tick_(loop_.events(), [this] { OnTick(); }) {}
 
 Shard::~Shard() {
@@ -205,6 +206,7 @@ void Shard::OnTick() {
   maintenance_.tiering().Tick();
   maintenance_.memory().Tick();
   WatchMemory(*this, schedule_);
+  download_exchange_.Tick(schedule_.Every(1000));
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
     for (const auto& host : hosts_.all()) {

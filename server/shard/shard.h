@@ -15,6 +15,7 @@
 #include "server/shard/clients/tracking.h"
 #include "server/shard/maintenance.h"
 #include "server/shard/peers/count_exchange.h"
+#include "server/shard/peers/download_exchange.h"
 #include "server/shard/peers/peer_calls.h"
 #include "server/shard/peers/peer_dispatch.h"
 #include "server/shard/replicas/replica_dispatch.h"
@@ -64,6 +65,7 @@ class Shard {
   CallSender& call_sender() { return call_sender_; }
   Coordinator& coordinator() { return coordinator_; }
   PeerCalls& peer_calls() { return peer_calls_; }
+  DownloadExchange& download_exchange() { return download_exchange_; }
   Clients& clients() { return clients_; }
   ClientPorts& ports() { return ports_; }
   ShardExchange& exchange() { return exchange_; }
@@ -98,6 +100,7 @@ class Shard {
   Router router_;
   CallSender call_sender_;
   PeerCalls peer_calls_;
+  DownloadExchange download_exchange_{loop_, peers_};
   ShardExchange exchange_;
   Coordinator coordinator_;
   Clients clients_;

@@ -10,14 +10,15 @@
 #include "server/call/peer_commands.h"
 #include "server/cluster/forwarding/protocol_040.h"
 #include "server/partition/execution/database_field.h"
+#include "server/partition/execution/download_ticket.h"
 
 namespace server {
 namespace {
 
 // A call, little-endian:
 //   flags u8 (1 transaction, 2 stale, 4 user, 8 origin, 16 may span, 32 client, 64 pipeline,
-//   128 slot epoch) | RESP version u8 | with 4: user's name | with 8: origin |
-//   with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step |
+//   128 slot epoch) | RESP version u8 (plus 128: downloads) | with 4: user's name |
+//   with 8: origin | with 32: client u64 | with 128: slot epoch u32 | steps u32 | each step |
 //   with 8 or 32, unless it is 0: room_bytes u64
 //   origin: term u64 | client u64 | waited_ms u64 | touches u8 | tracks u8 | no_loop u8
 //   text: length u32 | bytes
@@ -37,6 +38,7 @@ constexpr uint8_t kMaySpanFlag = 16;
 constexpr uint8_t kClientFlag = 32;
 constexpr uint8_t kPipelineFlag = 64;
 constexpr uint8_t kSlotEpochFlag = 128;  // Without it the epoch is 0.
+constexpr uint8_t kDownloadsFlag = 128;
 enum class StepKind : uint8_t { kReply, kCommand, kWatch = 5, kScript, kReplicas };
 
 // An outcome is its reply, and an error's text implies the status. Or it begins with one of these
@@ -46,6 +48,7 @@ constexpr char kResolvedMark = 2;  // The encoded call follows.
 constexpr char kSpansMark = 3;     // The digits of the slot follow, if there is one.
 constexpr char kMisroutedMark = 4;
 constexpr char kNeedsRoomMark = 5;  // The digits of the size follow.
+static_assert(DownloadTicket::kMark > kNeedsRoomMark);
 
 void PutOrigin(const CallOrigin& origin, std::string& out) {
   if (origin.only_client) return base::PutInteger(origin.client, out);
@@ -158,7 +161,8 @@ void Encode(const PartitionCall& call, const std::optional<CallOrigin>& origin, 
       (call.transaction ? kTransactionFlag : 0) | (call.caller.stale ? kStaleFlag : 0) |
       (call.user.empty() ? 0 : kUserFlag) | origin_flag | (call.may_span ? kMaySpanFlag : 0) |
       (call.pipeline ? kPipelineFlag : 0) | (call.caller.slot_epoch != 0 ? kSlotEpochFlag : 0)));
-  out.push_back(static_cast<char>(call.caller.resp_version));
+  out.push_back(
+      static_cast<char>(call.caller.resp_version | (call.caller.downloads ? kDownloadsFlag : 0)));
   if (!call.user.empty()) base::PutFields(call.user, out);
   if (origin) PutOrigin(*origin, out);
   if (call.caller.slot_epoch != 0) base::PutInteger(call.caller.slot_epoch, out);
@@ -182,7 +186,9 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
   call.caller.stale = (flags & kStaleFlag) != 0;
   call.may_span = (flags & kMaySpanFlag) != 0;
   call.pipeline = (flags & kPipelineFlag) != 0;
-  call.caller.resp_version = in.Take<uint8_t>();
+  const auto version = in.Take<uint8_t>();
+  call.caller.resp_version = version & ~kDownloadsFlag;
+  call.caller.downloads = (version & kDownloadsFlag) != 0;
   if ((flags & kUserFlag) != 0) call.user = TakeBytes(in);
   if ((flags & kOriginFlag) != 0) call.origin = TakeOrigin(in);
   if ((flags & kClientFlag) != 0) {
@@ -193,7 +199,7 @@ std::optional<PartitionCall> DecodePartitionCall(std::string_view bytes) {
   const auto count = in.Take<uint32_t>();
   if (!in.ok()) return std::nullopt;
   if (call.caller.resp_version != 2 && call.caller.resp_version != 3) return std::nullopt;
-  if (!call.transaction && count != 1) return std::nullopt;
+  if (call.transaction ? call.caller.downloads : count != 1) return std::nullopt;
   for (uint32_t i = 0; i < count; ++i) {
     PartitionCall::Step step;
     if (!TakeStep(in, step)) return std::nullopt;

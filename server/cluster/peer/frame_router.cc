@@ -55,6 +55,7 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kCallRoom:
     case PeerFrame::kBatch:
     case PeerFrame::kBatchResults:
+    case PeerFrame::kDownload:
     case PeerFrame::kCounts:
     case PeerFrame::kLogSync:
     case PeerFrame::kAccessHints:

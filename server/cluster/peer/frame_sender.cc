@@ -200,6 +200,15 @@ bool FrameSender::SendBatch(raft::NodeId to, BatchPart part, std::string_view by
   return true;
 }
 
+// The reader's window bounds what is queued.
+void FrameSender::SendDownload(raft::NodeId to, std::string_view message) {
+  PeerLink* const link = links_.OrderedLinkTo(to);
+  if (!IsWritable(link)) return;
+  QueueBulk(*link, identity_.HeaderFor(PeerFrame::kDownload),
+            [message](std::string& out) { out += message; });
+  link->carries_ordered = true;
+}
+
 // Small requests are bulk frames too, so that all arrive in order.
 bool FrameSender::SendRequest(raft::NodeId to, const raft::FrameHeader& header, Encoder encode) {
   PeerLink* const link = links_.OrderedLinkTo(to);

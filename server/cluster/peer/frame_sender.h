@@ -35,6 +35,7 @@ class FrameSender {
                     const RoomAnswer& answer);
   void SendCallEnd(raft::NodeId to, uint32_t partition, const CallHeader& header, KeyWait::End end);
   bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes);
+  void SendDownload(raft::NodeId to, std::string_view message);
 
   bool has_unsent() const { return !unsent_.empty(); }
   void RetryUnsent();

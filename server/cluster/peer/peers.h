@@ -126,6 +126,9 @@ class Peers {
   bool SendBatch(raft::NodeId to, BatchPart part, std::string_view bytes) {
     return sender_.SendBatch(to, part, bytes);
   }
+  void SendDownload(raft::NodeId to, std::string_view message) {
+    sender_.SendDownload(to, message);
+  }
   void SendDigest(uint32_t partition, raft::NodeId from, raft::NodeId to, std::string_view report) {
     sender_.SendDigest(partition, from, to, report);
   }

@@ -29,6 +29,7 @@ struct Caller {
   bool encrypted = false;  // MOVED must name the TLS port.
   bool tracks = false;     // CLIENT TRACKING is on, so NOLOOP needs `client` with each write.
   bool no_loop = false;    // See TrackingClient. A leader on another node learns it from each call.
+  bool downloads = false;  // The reply may be a DownloadTicket.
   // The partition's epoch in the map that has routed the command. It runs only in that epoch.
   discovery::SlotEpoch slot_epoch = 0;
   // The node that has sent the command and keeps its statistics. kNobody: they stay here.

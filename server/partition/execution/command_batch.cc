@@ -47,6 +47,7 @@ void PutBatchCaller(const Caller& caller, const BatchService& service, std::stri
   out.append({static_cast<char>(caller.resp_version), static_cast<char>(caller.stale),
               static_cast<char>(caller.touches), static_cast<char>(caller.any_slot),
               static_cast<char>(static_cast<int>(service.replica_use) << 4 |
+                                static_cast<int>(service.downloads) << 3 |
                                 static_cast<int>(service.wants))});
   if (service.wants == BatchWants::kRepeatedReplies) base::PutFields(service.voucher, out);
 }
@@ -68,8 +69,10 @@ BatchService TakeBatchCaller(base::Reader& in, Caller& caller) {
   caller.stale = in.TakeBool();
   caller.touches = in.TakeBool();
   caller.any_slot = in.TakeBool();
-  const auto both = in.Take<uint8_t>();
-  BatchService service{static_cast<BatchWants>(both & 15), static_cast<ReplicaUse>(both >> 4)};
+  const auto bits = in.Take<uint8_t>();
+  caller.downloads = (bits & 8) != 0;
+  BatchService service{static_cast<BatchWants>(bits & 7), static_cast<ReplicaUse>(bits >> 4),
+                       caller.downloads};
   if ((caller.resp_version != 2 && caller.resp_version != 3) ||
       service.wants > BatchWants::kRepeatedReplies || service.replica_use > ReplicaUse::kAlways)
     in.Fail();

@@ -92,6 +92,7 @@ enum class BatchWants : uint8_t {
 struct BatchService {
   BatchWants wants = BatchWants::kReplies;
   ReplicaUse replica_use = ReplicaUse::kNever;
+  bool downloads = false;    // See Caller.
   ReadVoucher voucher = {};  // With kRepeatedReplies.
 };
 
@@ -105,7 +106,7 @@ struct BatchCommand {
 
 // The commands:  header | (caller | command)*
 //   caller:   255 u8 | client u64 | RESP version u8 | stale u8 | touches u8 | any_slot u8 |
-//             replica use << 4 | wants u8 | voucher, with kRepeatedReplies
+//             replica use << 4 | downloads << 3 | wants u8 | voucher, with kRepeatedReplies
 //   command:  database (database_field.h) | partition u16 | slot epoch u32 | index u32 |
 //             size u32 | raw
 void PutBatchCaller(const Caller& caller, const BatchService& service, std::string& out);

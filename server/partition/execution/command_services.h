@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "server/call/call.h"
+#include "server/partition/execution/download_ticket.h"
 #include "server/partition/execution/request.h"
 
 namespace server {
@@ -16,6 +18,15 @@ enum class RedisReplicas : uint8_t {
   kNone,
   kPossible,  // A member has not announced itself, or did have one before it fell silent.
   kSome,
+};
+
+// The value of a reply that has only its head; see resp::Writer::Borrow.
+struct LentValue {
+  storage::Keyspace& keyspace;
+  const storage::Item& item;
+  resp::Writer::Rest rest;
+  int resp_version;
+  size_t bytes;  // Of a string, or an estimate for the elements.
 };
 
 class CommandServices {
@@ -37,6 +48,9 @@ class CommandServices {
   // the partition.
   virtual uint64_t RoomOnReplicas(uint32_t /*partition*/, uint64_t /*bytes*/) { return UINT64_MAX; }
   virtual RedisReplicas FindRedisReplicas() { return RedisReplicas::kNone; }
+  // Freezes the value for a download. The ticket has no head. Returns nullopt if there are too
+  // many.
+  virtual std::optional<DownloadTicket> Offer(const LentValue& /*value*/) { return std::nullopt; }
   // Returns what Publish would.
   virtual int64_t CountReceivers(ChannelKind /*kind*/, std::string_view /*channel*/) { return 0; }
   // Reports the duration of a deferred command, which its connection cannot measure. See ReadTicks.

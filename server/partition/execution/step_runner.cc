@@ -242,7 +242,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   writer.set_is_copied(call.caller.remote);
   const size_t begin = writer.out().size();
   const uint64_t began = ReadTicks();
-  const Gate gate = partition.Execute(request, writer);
+  const Gate gate = ExecuteOrOffer(partition, request, writer);
   const uint64_t ticks = ReadTicks() - began;
   const bool waits = block != nullptr && !block->keys.empty();
   CommandServices& services = partition.services();

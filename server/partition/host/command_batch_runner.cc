@@ -223,7 +223,9 @@ void CommandBatchRunner::Repeat(const Parsed& next, const Client& client) {
 bool CommandBatchRunner::ReplaceByVoucher(Partition& partition, ReplicaUse use,
                                           size_t reply_begin) {
   const std::string_view reply = std::string_view(results_).substr(reply_begin);
-  if (!IsWorthVoucher(use, *request_.command, reply.size()) || resp::IsError(reply)) return false;
+  if (!IsWorthVoucher(use, *request_.command, reply.size()) || resp::IsError(reply) ||
+      DownloadTicket::IsIn(reply))
+    return false;
   const auto& followers = partition.state().core().followers();
   const auto sender = std::ranges::find_if(followers, [this](const raft::Progress& each) {
     return NodeOf(each.id) == header_.sender.node;
@@ -309,10 +311,10 @@ std::optional<Gate> CommandBatchRunner::Execute(const Parsed& next, Client& clie
   const uint64_t began = is_timed ? ReadTicks() : 0;
   KeyCounts& counts = next.host->state().key_counts();
   if (client.caller.remote) counts.SwapLookups(lookups_);
-  const Gate gate = next.host->partition().Execute(request_, reply);
+  const Gate gate = ExecuteOrOffer(next.host->partition(), request_, reply);
   if (client.caller.remote) counts.SwapLookups(lookups_);
-  // The sender may repeat this command, so the later ones must not run first.
-  if (reply.rest() == resp::Writer::Rest::kReplaced) client.fate = Fate::kSkipped;
+  // The later commands wait until the sender has repeated this one, or has downloaded its reply.
+  if (reply.rest() != resp::Writer::Rest::kNone) client.fate = Fate::kSkipped;
   if (is_timed) Charge(client, ReadTicks() - began);
   // Only a read, or a write that ExecuteUndoably takes back, has such a reply.
   if (client.caller.remote && results_.size() - begin > kForwardedReplyBytesMax)

@@ -22,6 +22,7 @@ void AbandonCallsOn(Shard& shard, raft::NodeId node) {
   shard.call_sender().forwarder().OnLinkBroken(node);
   shard.peer_calls().OnLinkBroken(node);
   shard.coordinator().batcher().Abandon(node);
+  shard.download_exchange().downloads().Abandon(node);
 }
 
 // Copies the payload only if it has to cross threads.
@@ -97,7 +98,8 @@ void PeerDispatch::AbandonCalls(raft::NodeId node) { AbandonCallsOn(shard_, node
 
 bool PeerDispatch::AwaitsAnswers(raft::NodeId node) const {
   return shard_.call_sender().forwarder().Awaits(node) ||
-         shard_.coordinator().batcher().Awaits(node);
+         shard_.coordinator().batcher().Awaits(node) ||
+         shard_.download_exchange().downloads().Awaits(node);
 }
 
 void PeerDispatch::OnRaftMessage(const Envelope& envelope, raft::Message message) {
@@ -128,6 +130,8 @@ void PeerDispatch::OnClientFrame(raft::NodeId from, PeerFrame kind, uint32_t par
     shard_.channels().OnFrame(from, payload);
   } else if (kind == PeerFrame::kCounts) {
     shard_.counts().OnFrame(payload);
+  } else if (kind == PeerFrame::kDownload) {
+    shard_.download_exchange().OnFrame(from, payload);
   } else if (kind == PeerFrame::kLogSync) {
     shard_.sync_requests().OnFrame(from, payload);
   } else if (kind == PeerFrame::kAccessHints) {

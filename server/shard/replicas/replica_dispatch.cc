@@ -172,6 +172,10 @@ void ReplicaDispatch::EndRemoteCall(const PartitionCall& call, const KeyCounts& 
   shard_.counts().EndCall(call, reply, block);
 }
 
+std::optional<DownloadTicket> ReplicaDispatch::Offer(const LentValue& value) {
+  return shard_.download_exchange().Offer(value);
+}
+
 void ReplicaDispatch::OnLookups(uint64_t hits, uint64_t misses) {
   loop_.stats().keyspace_hits.Add(hits);
   loop_.stats().keyspace_misses.Add(misses);

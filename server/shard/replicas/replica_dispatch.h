@@ -44,6 +44,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   void BeginRemoteCall(const PartitionCall& call) override;
   void EndRemoteCall(const PartitionCall& call, const KeyCounts& lookups, std::string_view reply,
                      const BlockRequest* block) override;
+  std::optional<DownloadTicket> Offer(const LentValue& value) override;
   void OnLookups(uint64_t hits, uint64_t misses) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view error) override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;

@@ -120,6 +120,7 @@ void CommandBatcher::AddAsCalls(const RunPtr& run) {
       PartitionCall call = CallOf(*item.command, run->Read(portion).args, item.database, 2);
       SetCaller(call, run->options.caller, /*may_span=*/false);
       call.caller.slot_epoch = portion.slot_epoch;
+      call.caller.downloads = run->may_download();
       Deferred command = DeferredOf(std::move(call), item.slot);
       command.room = RoomOfPortion(*run, portion, value_bytes);
       context_.sender.Submit(portion.partition, std::move(command),
@@ -195,7 +196,7 @@ void CommandBatcher::Append(const RunPtr& run, BatchWants wants) {
     if (batch.runs.empty() || batch.runs.back() != run) {
       batch.runs.push_back(run);
       const ReplicaUse use = run->batches.uses_replicas ? batch.replica_use : ReplicaUse::kNever;
-      PutBatchCaller(run->options.caller, {wants, use}, batch.commands);
+      PutBatchCaller(run->options.caller, {wants, use, run->may_download()}, batch.commands);
     }
     Put(batch, *run, portion);
     is_full = is_full || batch.commands.size() >= kBatchBytesMax;

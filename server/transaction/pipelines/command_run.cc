@@ -174,7 +174,7 @@ void CommandRun::BeginRound() {
     FollowMap();
   portions_.clear();
   round_units_ = 0;
-  writes_ = needs_one_instant_ = false;
+  writes_ = has_transaction_ = needs_one_instant_ = false;
   const size_t window = way() == Way::kBatches ? window_ : std::min(window_, kWaitingUnitsMax);
   for (size_t i = taken_; i < units_.size() && i - taken_ < window; ++i) {
     const bool is_answered = units_[i].reply_size != 0;
@@ -207,7 +207,7 @@ inline bool CommandRun::Writes(const Command& command) const {
 
 void CommandRun::AddPortions(uint32_t unit) {
   ++round_units_;
-  if (units_[unit].is_transaction()) needs_one_instant_ = true;
+  if (units_[unit].is_transaction()) has_transaction_ = needs_one_instant_ = true;
   const size_t end = EndOf(unit);
   for (uint32_t command = units_[unit].first; command < end; ++command) {
     const CommandList::Item& item = commands_[command];

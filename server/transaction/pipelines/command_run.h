@@ -43,6 +43,7 @@ class CommandRun {
     bool needs_receipts =
         false;                 // Its writes go to other nodes as calls, which outlast a failover.
     bool lacks_rooms = false;  // The cluster speaks the protocol of 0.4.0, which has no ReplyRoom.
+    bool downloads = false;    // Its owner takes a DownloadTicket as the reply of a unit.
 
     bool operator==(const Options&) const = default;
   };
@@ -130,6 +131,8 @@ class CommandRun {
   std::span<const Portion> portions() const { return portions_; }
   size_t round_units() const { return round_units_; }
   bool writes() const { return writes_; }
+  // The reply of a transaction has no position for a ticket.
+  bool may_download() const { return options.downloads && !has_transaction_; }
   uint64_t map_version() const { return map_version_; }  // The slots and portions are of that map.
   // Whether its portions must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }
@@ -217,6 +220,7 @@ class CommandRun {
   size_t round_units_ = 0;  // 0 before the first round.
   bool in_round_ = false;
   bool writes_ = false;
+  bool has_transaction_ = false;
   bool needs_one_instant_ = false;
   resp::Parser::Command parsed_;
   std::string scratch_;

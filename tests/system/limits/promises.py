@@ -169,7 +169,7 @@ def store_a_huge_string(nodes: PromisedNodes) -> None:
         wait_until(lambda: nodes.send([("SET", "small", 1)]) == ["OK"], nodes.options.timeout, "there is room")
         nodes.expect_no_eviction(lambda: expect(nodes.through(node, [("SET", "new", value)]), "OK", node.name),
                                  len(value))
-        expect(nodes.through(nodes.master(), [("GET", "new")]) == value, True, f"the value through {node.name}")
+        nodes.expect_no_eviction(lambda: expect(nodes.through(node, [("GET", "new")]) == value, True, node.name))
         nodes.call("DEL", "new")
         nodes.wait_for_rest()
 
