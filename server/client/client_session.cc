@@ -162,7 +162,7 @@ ClientSession::Output ClientSession::Take() {
   const bool produces = replies_.queue().source_bytes() != 0 && !sending() && !status_.closed();
   if (produces) [[unlikely]]
     output_failed_ ? replies_.queue().DropSources()
-                   : replies_.queue().Produce(context_.owner.write_bytes());
+                   : replies_.queue().Produce(context_.owner.share_bytes());
   if (output_failed_) replies_.queue().Consume(replies_.queue().Ready().size());
   const bool dropped =
       status_.closed() && status_.reason().kind != CloseReason::Kind::kOutcomeUnknown;
@@ -179,7 +179,7 @@ void ClientSession::OnSent(size_t size) {
   replies_.queue().Consume(size);
   // After a burst, thousands of clients must not each keep a large buffer.
   const size_t capacity = replies_.queue().buffer().capacity();
-  if (capacity > kKeptOutputBytesMin && capacity > context_.owner.write_bytes() / 2)
+  if (capacity > kKeptOutputBytesMin && capacity > context_.owner.share_bytes() / 2)
     replies_.queue().Trim();
 }
 

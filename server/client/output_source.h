@@ -16,7 +16,7 @@ namespace server {
 
 class OutputSource {
  public:
-  // Each slow client holds the pieces of one write; see SessionOwner::write_bytes.
+  // Each slow client holds the pieces of one write; see SessionOwner::share_bytes.
   static constexpr size_t kPieceBytes = 16 << 10;
   static constexpr size_t kWriteBytesMax = 8 * kPieceBytes;
 

@@ -103,7 +103,9 @@ bool Pipeline::MayReadOn() {
 
 base::Grant Pipeline::CoverPartial() {
   const resp::Parser::Partial request = parser_.partial();
-  if (!memory_.MustCover(request) || (upload_ && upload_->reads_string())) return base::Grant::kYes;
+  if (!memory_.MustCover(request, context_.owner.share_bytes()) ||
+      (upload_ && upload_->reads_string()))
+    return base::Grant::kYes;
   if (upload_ || memory_.Covers(request) || !Upload::IsNeeded(context_, session_, parser_))
     return memory_.Cover(request);
   memory_.Abandon();

@@ -41,9 +41,9 @@ size_t RequestMemory::MissingFor(size_t request_bytes) const {
   return bytes - std::min(bytes, memory_.bytes());
 }
 
-bool RequestMemory::MustCover(const resp::Parser::Partial& request) const {
-  return reading() ||
-         (request.received_bytes >= kUnaskedBytes && GuessedSize(request) > base::kUnreservedBytes);
+bool RequestMemory::MustCover(const resp::Parser::Partial& request, size_t share_bytes) const {
+  return reading() || (request.received_bytes >= kUnaskedBytes &&
+                       GuessedSize(request) > std::min(base::kUnreservedBytes, share_bytes));
 }
 
 bool RequestMemory::Covers(const resp::Parser::Partial& request) const {

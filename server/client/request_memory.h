@@ -25,7 +25,8 @@ class RequestMemory {
   RequestMemory(const RequestMemory&) = delete;
   RequestMemory& operator=(const RequestMemory&) = delete;
 
-  bool MustCover(const resp::Parser::Partial& request) const;
+  // `share_bytes` is SessionOwner::share_bytes.
+  bool MustCover(const resp::Parser::Partial& request, size_t share_bytes) const;
   // What Cover needs for all copies of the request.
   static size_t BytesFor(const ShardState& state, const resp::Parser::Partial& request);
   bool Covers(const resp::Parser::Partial& request) const;  // As far as it is announced.

@@ -50,8 +50,8 @@ class SessionOwner {
   }
   // Called before a message is queued. If it returns false, the client must be closed instead.
   virtual bool AdmitPush(uint64_t connection, size_t bytes) = 0;
-  // How much a session reads from its sources for one write.
-  virtual size_t write_bytes() const { return OutputSource::kPieceBytes; }
+  // A session's buffers may have that size without a reservation. It shrinks as clients connect.
+  virtual size_t share_bytes() const { return OutputSource::kPieceBytes; }
   virtual bool is_memory_critical() const { return false; }
   // The memory that keys leave free on another node, by its last announcement. Work may use it.
   virtual uint64_t UnusedOnPeer(raft::NodeId /*peer*/) const { return 0; }

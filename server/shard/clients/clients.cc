@@ -108,7 +108,7 @@ void Clients::LimitDraining() {
   draining_.Limit(spare / loop_.state().shards);
 }
 
-size_t Clients::write_bytes() const {
+size_t Clients::share_bytes() const {
   constexpr size_t kMost = OutputSource::kWriteBytesMax;
   if (socket_share_bytes_ == 0) return kMost;
   return std::clamp(socket_share_bytes_ / 2, OutputSource::kPieceBytes, kMost);

@@ -96,7 +96,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   bool AdmitPush(uint64_t connection, size_t bytes) override {
     return backlog_.Admit(connection, bytes);
   }
-  size_t write_bytes() const override;
+  size_t share_bytes() const override;
   bool is_memory_critical() const override;
   uint64_t UnusedOnPeer(raft::NodeId peer) const override;
   size_t SendNow(uint64_t connection, std::span<const std::string_view> parts) override {
