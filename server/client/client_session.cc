@@ -215,7 +215,7 @@ void ClientSession::Continue() {
   if (status_.closed()) return;
   replies_.PublishUnsent(flow_.output_bytes());
   pipeline_.ReleaseAnswered();
-  if (!sending() && replies_.queue().MayProduce()) [[unlikely]] {
+  if (!sending() && replies_.queue().PrepareSource()) [[unlikely]] {
     if (replies_.queue().source_failed())
       return status_.Close({CloseReason::Kind::kLimit, "the rest of its large reply is lost"});
     context_.owner.OnYielded(address.connection);

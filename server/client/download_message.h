@@ -35,7 +35,7 @@ struct DownloadMessage {
   }
 };
 
-// It fills in `from_shard`, and never delivers the message before it returns.
+// It fills in `from_shard`. No answer arrives before it returns.
 using SendDownloadMessage = std::function<void(raft::NodeId to, DownloadMessage message)>;
 
 }  // namespace server

@@ -1,5 +1,8 @@
 #include "server/client/download_offers.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "base/system_random.h"
 
 namespace server {
@@ -13,45 +16,75 @@ std::optional<uint64_t> DownloadOffers::Add(std::unique_ptr<OutputSource> source
 }
 
 void DownloadOffers::OnMessage(raft::NodeId from, const DownloadMessage& message) {
-  using enum DownloadMessage::Kind;
-  const DownloadMessage lost{.kind = kLost, .to_shard = message.from_shard, .id = message.id};
-  if (message.kind == kDrop) return (void)offers_.erase(message.id);
-  const auto found = offers_.find(message.id);
-  if (found == offers_.end()) return send_(from, lost);
-  Offer& offer = found->second;
-  offer.silent_seconds = 0;
-  while (offer.sent_bytes < message.offset && offer.source->bytes_left() != 0) {
-    DownloadMessage piece{.kind = kPiece,
-                          .to_shard = message.from_shard,
-                          .id = message.id,
-                          .offset = offer.sent_bytes};
-    if (!offer.source->Read(piece.bytes)) {
-      offers_.erase(found);
-      return send_(from, lost);
-    }
-    piece.bytes_left = offer.source->bytes_left();
-    offer.sent_bytes += piece.bytes.size();
-    offer.has_progressed = true;
-    send_(from, std::move(piece));
+  if (message.kind == DownloadMessage::Kind::kDrop) {
+    offers_.erase(message.id);
+    return;
   }
-  if (offer.source->bytes_left() == 0) offers_.erase(found);
+  const auto found = offers_.find(message.id);
+  if (found == offers_.end()) {
+    return send_(
+        from,
+        {.kind = DownloadMessage::Kind::kLost, .to_shard = message.from_shard, .id = message.id});
+  }
+  Offer& offer = found->second;
+  offer.node = from;
+  offer.shard = message.from_shard;
+  offer.silent_seconds = 0;
+  if (offer.asked_bytes <= offer.sent_bytes && message.offset > offer.sent_bytes)
+    asked_.push_back(message.id);
+  offer.asked_bytes = std::max(offer.asked_bytes, message.offset);
+}
+
+void DownloadOffers::Serve(base::FunctionRef<bool(raft::NodeId)> is_congested) {
+  for (const uint64_t id : std::exchange(asked_, {})) {
+    const auto found = offers_.find(id);
+    if (found == offers_.end()) continue;
+    Offer& offer = found->second;
+    bool continues = true;
+    while (continues && offer.sent_bytes < offer.asked_bytes && !is_congested(offer.node))
+      continues = SendPiece(id, offer);
+    if (!continues) {
+      offers_.erase(found);
+    } else if (offer.sent_bytes < offer.asked_bytes) {
+      asked_.push_back(id);
+    }
+  }
+}
+
+// Returns whether more pieces follow.
+bool DownloadOffers::SendPiece(uint64_t id, Offer& offer) {
+  DownloadMessage piece{.to_shard = offer.shard, .id = id, .offset = offer.sent_bytes};
+  const bool is_read = offer.source->Read(piece.bytes);
+  piece.kind = is_read ? DownloadMessage::Kind::kPiece : DownloadMessage::Kind::kLost;
+  piece.bytes_left = offer.source->bytes_left();
+  offer.sent_bytes += piece.bytes.size();
+  offer.has_progressed = true;
+  send_(offer.node, std::move(piece));
+  return is_read && offer.source->bytes_left() != 0;
 }
 
 void DownloadOffers::OnSecond(base::BudgetRef memory) {
   for (auto next = offers_.begin(); next != offers_.end();) {
     Offer& offer = next->second;
     const size_t pinned_bytes = offer.source->pinned_bytes();
-    const bool is_stalled =
-        !std::exchange(offer.has_progressed, false) && Hoarding::Pins(pinned_bytes);
-    const bool ends = ++offer.silent_seconds > kDownloadSilenceSeconds ||
-                      offer.hoarding.IsOverdue(is_stalled, pinned_bytes, memory);
+    const bool is_stalled = !offer.has_progressed && Hoarding::Pins(pinned_bytes);
+    const bool hoards = offer.hoarding.IsOverdue(is_stalled, pinned_bytes, memory);
+    offer.has_progressed = false;
+    ++offer.silent_seconds;
+    const bool ends = hoards || offer.silent_seconds > kDownloadSilenceSeconds;
     next = ends ? offers_.erase(next) : std::next(next);
   }
 }
 
-void DownloadOffers::DropPinned() {
-  std::erase_if(
-      offers_, [](const auto& each) { return Hoarding::Pins(each.second.source->pinned_bytes()); });
+void DownloadOffers::LimitPinned(size_t bytes_max) {
+  std::vector<std::pair<size_t, uint64_t>> pins;
+  for (const auto& [id, offer] : offers_) pins.emplace_back(offer.source->pinned_bytes(), id);
+  std::ranges::sort(pins);
+  size_t kept_bytes = 0;
+  for (const auto& [bytes, id] : pins) {
+    kept_bytes += bytes;
+    if (kept_bytes > bytes_max) offers_.erase(id);
+  }
 }
 
 }  // namespace server

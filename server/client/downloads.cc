@@ -7,32 +7,36 @@ namespace server {
 
 class Downloads::Download final : public OutputSource {
  public:
-  Download(Downloads& owner, DownloadTicket ticket, std::function<void()> wake)
-      : owner_(owner), ticket_(std::move(ticket)), wake_(std::move(wake)) {}
-  ~Download() override {
-    SetWindow(0);
-    Stop();
-  }
+  Download(Downloads& owner, DownloadTicket ticket, size_t window_bytes, std::function<void()> wake)
+      : owner_(owner),
+        ticket_(std::move(ticket)),
+        window_bytes_(window_bytes),
+        wake_(std::move(wake)) {}
+  ~Download() override { Stop(); }
 
   raft::NodeId node() const { return ticket_.node; }
-  bool awaits_piece() const { return received_bytes_ < read_bytes_ + window_bytes_; }
+  bool awaits_piece() const { return received_bytes_ < asked_bytes_; }
 
   bool Prepare() override {
-    Widen();
-    return !pieces_.empty() || !is_running();
+    if (!is_running()) return true;
+    if (asked_bytes_ <= read_bytes_ + window_bytes_ / 2) {
+      asked_bytes_ = read_bytes_ + window_bytes_;
+      Send(DownloadMessage::Kind::kWindow);
+    }
+    return !pieces_.empty();
   }
   bool Read(std::string& out) override {
     if (pieces_.empty()) return false;
     const DownloadMessage& piece = pieces_.front();
     out += piece.bytes;
     read_bytes_ += piece.bytes.size();
-    SetWindow(window_bytes_ - std::min(window_bytes_, piece.bytes.size()));
     ticket_.bytes = std::min(ticket_.bytes, piece.bytes_left);
     pieces_.pop_front();
     return true;
   }
   size_t bytes_left() const override { return ticket_.bytes; }
   bool is_estimate() const override { return ticket_.is_estimate; }
+  size_t pinned_bytes() const override { return received_bytes_ - read_bytes_; }
 
   void OnMessage(DownloadMessage message) {
     if (message.kind != DownloadMessage::Kind::kPiece || message.offset != received_bytes_)
@@ -47,7 +51,8 @@ class Downloads::Download final : public OutputSource {
   // The window is repeated, so that the value stays for a client that reads slowly.
   void OnSecond() {
     silent_seconds_ = awaits_piece() ? silent_seconds_ + 1 : 0;
-    silent_seconds_ > kDownloadSilenceSeconds ? Fail() : Send(DownloadMessage::Kind::kWindow);
+    if (silent_seconds_ > kDownloadSilenceSeconds) return Fail();
+    Send(DownloadMessage::Kind::kWindow);
   }
 
   void Fail() {
@@ -58,42 +63,30 @@ class Downloads::Download final : public OutputSource {
  private:
   bool is_running() const { return owner_.running_.contains(ticket_.id); }
 
-  // The windows of a thread are bounded together. Beyond that, a download gets one piece at a time.
-  void Widen() {
-    constexpr size_t kWindowBytes = 1 << 20;
-    constexpr size_t kAllWindowsBytes = 2 * kWindowBytes;
-    const size_t others = std::min(owner_.window_bytes_ - window_bytes_, kAllWindowsBytes - 1);
-    const size_t bytes = std::min(kWindowBytes, kAllWindowsBytes - others);
-    if (2 * window_bytes_ >= bytes || !is_running()) return;
-    SetWindow(bytes);
-    Send(DownloadMessage::Kind::kWindow);
-  }
-  void SetWindow(size_t bytes) {
-    owner_.window_bytes_ += bytes - std::exchange(window_bytes_, bytes);
-  }
   void Stop() {
-    if (owner_.running_.erase(ticket_.id) != 0) Send(DownloadMessage::Kind::kDrop);
+    if (is_running()) Send(DownloadMessage::Kind::kDrop);
+    owner_.running_.erase(ticket_.id);
   }
   void Send(DownloadMessage::Kind kind) const {
-    owner_.send_(ticket_.node, {.kind = kind,
-                                .to_shard = ticket_.shard,
-                                .id = ticket_.id,
-                                .offset = read_bytes_ + window_bytes_});
+    owner_.send_(
+        ticket_.node,
+        {.kind = kind, .to_shard = ticket_.shard, .id = ticket_.id, .offset = asked_bytes_});
   }
 
   Downloads& owner_;
   DownloadTicket ticket_;  // Its `bytes` are those that are not read yet.
+  const size_t window_bytes_;
   const std::function<void()> wake_;
   std::deque<DownloadMessage> pieces_;
+  uint64_t asked_bytes_ = 0;
   uint64_t received_bytes_ = 0;
   uint64_t read_bytes_ = 0;
-  size_t window_bytes_ = 0;  // It begins at `read_bytes_`.
   int silent_seconds_ = 0;
 };
 
-std::unique_ptr<OutputSource> Downloads::Begin(const DownloadTicket& ticket,
+std::unique_ptr<OutputSource> Downloads::Begin(const DownloadTicket& ticket, size_t window_bytes,
                                                std::function<void()> wake) {
-  auto download = std::make_unique<Download>(*this, ticket, std::move(wake));
+  auto download = std::make_unique<Download>(*this, ticket, window_bytes, std::move(wake));
   running_[ticket.id] = download.get();
   return download;
 }

@@ -18,8 +18,10 @@ class Downloads {
  public:
   explicit Downloads(SendDownloadMessage send) : send_(std::move(send)) {}
 
-  // Returns the reply after the ticket's head. `wake` is called when it has become ready.
-  std::unique_ptr<OutputSource> Begin(const DownloadTicket& ticket, std::function<void()> wake);
+  // Returns the reply after the ticket's head. `wake` is called when it has become ready. It
+  // asks for `window_bytes` beyond those that were read.
+  std::unique_ptr<OutputSource> Begin(const DownloadTicket& ticket, size_t window_bytes,
+                                      std::function<void()> wake);
   void OnMessage(DownloadMessage message);
   void OnSecond();
   bool Awaits(raft::NodeId node) const;
@@ -30,7 +32,6 @@ class Downloads {
 
   const SendDownloadMessage send_;
   std::map<uint64_t, Download*> running_;  // Those that lack pieces, by id.
-  size_t window_bytes_ = 0;                // What all of them have asked for, and not yet read.
 };
 
 }  // namespace server

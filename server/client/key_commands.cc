@@ -9,7 +9,6 @@
 #include "server/call/access.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
-#include "server/call/protocol_version.h"
 #include "server/client/fan_out.h"
 #include "server/client/keyless_script.h"
 #include "server/client/transaction_plan.h"
@@ -358,9 +357,7 @@ DispatchOutcome KeyCommands::RunLater(const PreparedCommand& prepared, const Des
   const Args args = prepared.parsed.args;
   if (MayBlock(command, args)) return RunBlocking(command, args, to);
   PartitionCall call = CallFor(command, args, to.partition);
-  call.caller.downloads =
-      IsRepeatableRead(command) && UsesOneKey(command) &&
-      (!state_.clustered() || state_.topology->protocol_version > kProtocolOf040);
+  call.caller.downloads = IsRepeatableRead(command) && UsesOneKey(command) && !Speaks040(state_);
   Deferred deferred = DeferredOf(std::move(call), to.slot);
   deferred.answer = replies_.Defer(command, deferred.call);
   Submit(to, std::move(deferred));

@@ -108,7 +108,7 @@ void OutputQueue::RemoveSourceBytes(const OutputSource& source, size_t bytes) {
 
 void OutputQueue::Produce(size_t bytes) {
   std::string piece;
-  while (Ready().size() < bytes && MayProduce()) {
+  while (Ready().size() < bytes && PrepareSource()) {
     std::unique_ptr<OutputSource>& source = marks_[first_].source;
     const size_t left_before = source->bytes_left();
     piece.clear();
@@ -227,7 +227,11 @@ void OutputQueue::AdoptReady(std::string reply) {
 }
 
 void OutputQueue::PopMark() {
-  marks_[first_].is_part ? --parts_ : ++marks_released_;
+  if (marks_[first_].is_part) {
+    --parts_;
+  } else {
+    ++marks_released_;
+  }
   if (++first_ == marks_.size()) {
     marks_.clear();
     if (marks_.capacity() > kKeptMarks) marks_.shrink_to_fit();

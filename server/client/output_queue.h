@@ -52,8 +52,8 @@ class OutputQueue {
   void Push(std::string_view message, bool apart = false);
   // With `continues`, it is the rest of the reply that was just closed, and fails with it.
   void Push(std::unique_ptr<OutputSource> source, bool continues);
-  // Whether a source is next, and Produce would not have to wait for it.
-  bool MayProduce() {
+  // Prepares the source that is next, if any. Returns whether Produce can read from it now.
+  bool PrepareSource() {
     return source_bytes_ != 0 && marks_[first_].source && marks_[first_].source->Prepare();
   }
   // Reads from the sources until that much is ready.

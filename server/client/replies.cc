@@ -174,7 +174,8 @@ void Replies::OnReply(const RequestId& id, Outcome outcome) {
 void Replies::BeginDownload(uint64_t reservation, std::string_view ticket, bool discards) {
   std::optional<DownloadTicket> parsed = DownloadTicket::Parse(ticket);
   if (!status_.Require(parsed && parsed->bytes != 0, "the ticket of a reply is damaged")) return;
-  auto source = context_.downloads.Begin(*parsed, [this] { status_.Activate(); });
+  auto source = context_.downloads.Begin(*parsed, /*window_bytes=*/2 * context_.owner.share_bytes(),
+                                         [this] { status_.Activate(); });
   if (discards) return;
   queue_.FillPart(reservation, std::move(parsed->head));
   queue_.FillPart(reservation, std::move(source));

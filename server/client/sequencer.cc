@@ -6,7 +6,6 @@
 #include "resp/memory_errors.h"
 #include "resp/reply_size.h"
 #include "server/api/rerouting.h"
-#include "server/call/protocol_version.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/transaction/coordinator/coordinator.h"
@@ -107,8 +106,7 @@ void Sequencer::ReserveInRun(bool stale) {
   CommandRun::Options options{CallerOf(state, session_, stale), !stale && orders_all()};
   options.local = stale || !options.caller.any_slot;
   options.needs_receipts = SeesOneRedis(state, session_);
-  options.lacks_rooms = state.clustered() && state.topology->protocol_version <= kProtocolOf040;
-  options.downloads = !options.lacks_rooms;
+  options.speaks_040 = Speaks040(state);
   if (waiting_.empty() || !waiting_.back().takes_units() ||
       waiting_.back().run->options != options) {
     if (spare_.empty()) spare_.emplace_back();

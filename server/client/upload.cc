@@ -7,7 +7,6 @@
 #include "server/api/rerouting.h"
 #include "server/call/key_length.h"
 #include "server/call/peer_commands.h"
-#include "server/call/protocol_version.h"
 #include "server/call/replies_ok.h"
 #include "server/client/request_memory.h"
 #include "server/partition/execution/request_copies.h"
@@ -38,7 +37,7 @@ bool Upload::IsNeeded(const SessionContext& context, const Session& session,
                       const resp::Parser& parser) {
   const ShardState& state = context.state;
   const resp::Parser::Partial request = parser.partial();
-  if (request.received_bytes > kUploadPieceBytes || session.multi.open ||
+  if (request.received_bytes > kUploadPieceBytes || session.multi.open || Speaks040(state) ||
       request.announced_bytes - request.argument_bytes > kAlwaysAllowedKeyBytes)
     return false;
   const Command* command = state.command_names.Find(request.name);
@@ -48,7 +47,6 @@ bool Upload::IsNeeded(const SessionContext& context, const Session& session,
     return false;
   const size_t bytes = RequestMemory::BytesFor(state, request);
   if (state.clustered()) {
-    if (state.topology->protocol_version <= kProtocolOf040) return false;
     const uint32_t partition = state.partition_map.OwnerOf(parser.CompleteArguments()[1]);
     const PartitionPlacement* placement = state.PlacementOf(partition);
     const raft::NodeId leader = placement != nullptr ? placement->last_leader : raft::kNobody;

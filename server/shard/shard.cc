@@ -7,6 +7,7 @@
 #include "server/call/protocol_version.h"
 #include "server/cluster/peer/stand_in.h"
 #include "server/commands/cluster/cluster_view.h"
+#include "server/shard/memory/data_budget.h"
 #include "server/shard/memory/memory_limit.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/replicas/partition_settings.h"
@@ -32,6 +33,8 @@ void WatchMemory(Shard& shard, const TickSchedule& schedule) {
   const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
                         (limit != 0 && shard.stats().client_bytes.get() > limit / 64);
   if (is_short || schedule.Every(100)) shard.clients().LimitMemory();
+  if (is_short && shard.clients().StaysOverLimit())
+    shard.download_exchange().LimitPinned(ClientBudget(shard.settings(), MemoryPressure::kOver));
   MessageBacklog& backlog = shard.clients().backlog();
   if (is_short || backlog.slows_publishers() || schedule.Every(100)) backlog.Refresh();
   shard.clients().ReleaseThrottled();
@@ -206,9 +209,9 @@ void Shard::OnTick() {
   maintenance_.tiering().Tick();
   maintenance_.memory().Tick();
   WatchMemory(*this, schedule_);
-  download_exchange_.Tick(schedule_.Every(1000));
   if (schedule_.Every(1000)) {
     clients_.OnSecond();
+    download_exchange_.OnSecond();
     for (const auto& host : hosts_.all()) {
       if (host->partition().started()) storage::SlotIndex::OnSecond(host->keyspace());
     }

@@ -38,7 +38,7 @@ constexpr uint8_t kMaySpanFlag = 16;
 constexpr uint8_t kClientFlag = 32;
 constexpr uint8_t kPipelineFlag = 64;
 constexpr uint8_t kSlotEpochFlag = 128;  // Without it the epoch is 0.
-constexpr uint8_t kDownloadsFlag = 128;
+constexpr uint8_t kDownloadsFlag = 128;  // In the byte of the RESP version.
 enum class StepKind : uint8_t { kReply, kCommand, kWatch = 5, kScript, kReplicas };
 
 // An outcome is its reply, and an error's text implies the status. Or it begins with one of these

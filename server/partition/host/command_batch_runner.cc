@@ -313,7 +313,8 @@ std::optional<Gate> CommandBatchRunner::Execute(const Parsed& next, Client& clie
   if (client.caller.remote) counts.SwapLookups(lookups_);
   const Gate gate = ExecuteOrOffer(next.host->partition(), request_, reply);
   if (client.caller.remote) counts.SwapLookups(lookups_);
-  // The later commands wait until the sender has repeated this one, or has downloaded its reply.
+  // The sender may repeat this command, so the later ones must not run first. Nor may one client
+  // freeze a value for each command of its run.
   if (reply.rest() != resp::Writer::Rest::kNone) client.fate = Fate::kSkipped;
   if (is_timed) Charge(client, ReadTicks() - began);
   // Only a read, or a write that ExecuteUndoably takes back, has such a reply.

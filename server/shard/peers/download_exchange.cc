@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/partition/host/reply_congestion.h"
 #include "server/shard/shard.h"
 
 namespace server {
@@ -12,7 +13,7 @@ DownloadExchange::DownloadExchange(ShardLoop& loop, Peers& peers)
     : loop_(loop),
       peers_(peers),
       offers_(std::bind_front(&DownloadExchange::Send, this)),
-      downloads_(std::bind_front(&DownloadExchange::Send, this)) {}
+      downloads_(std::bind_front(&DownloadExchange::SendLater, this)) {}
 
 raft::NodeId DownloadExchange::self() const {
   return loop_.state().clustered() ? loop_.state().topology->self : raft::kNobody;
@@ -34,13 +35,15 @@ std::optional<DownloadTicket> DownloadExchange::Offer(const LentValue& value) {
   });
 }
 
-// A session may end with its shard, when the other shards and the links have gone already.
 void DownloadExchange::Send(raft::NodeId to, DownloadMessage message) {
   message.from_shard = loop_.index();
-  loop_.Defer([this, to, message = std::move(message)]() mutable {
-    if (to == self() || to == raft::kNobody) return Deliver(to, std::move(message));
-    peers_.SendDownload(to, base::EncodeFields(message));
-  });
+  if (IsLocal(to)) return Deliver(to, std::move(message));
+  peers_.SendDownload(to, base::EncodeFields(message));
+}
+
+// A session may end with its shard, when the other shards and the links have gone already.
+void DownloadExchange::SendLater(raft::NodeId to, DownloadMessage message) {
+  loop_.Defer([this, to, own = std::move(message)]() mutable { Send(to, std::move(own)); });
 }
 
 void DownloadExchange::OnFrame(raft::NodeId from, std::string_view payload) {
@@ -59,13 +62,21 @@ void DownloadExchange::Deliver(raft::NodeId from, DownloadMessage message) {
           exchange.Deliver(from, std::move(own));
         });
   }
-  if (message.kind == kWindow || message.kind == kDrop) return offers_.OnMessage(from, message);
-  downloads_.OnMessage(std::move(message));
+  if (message.kind == kPiece || message.kind == kLost)
+    return downloads_.OnMessage(std::move(message));
+  offers_.OnMessage(from, message);
+  if (!serves_later_) Serve();
 }
 
-void DownloadExchange::Tick(bool begins_second) {
-  if (loop_.shared().memory.pressure == MemoryPressure::kExhausted) offers_.DropPinned();
-  if (!begins_second) return;
+void DownloadExchange::Serve() {
+  offers_.Serve([this](raft::NodeId node) {
+    return !IsLocal(node) && AreRepliesCongested(peers_.QueuedBytes(node), loop_.state().memory);
+  });
+  serves_later_ = offers_.has_work();
+  if (serves_later_) loop_.After(/*delay_ms=*/1, [this] { Serve(); });
+}
+
+void DownloadExchange::OnSecond() {
   offers_.OnSecond(loop_.state().memory);
   downloads_.OnSecond();
 }

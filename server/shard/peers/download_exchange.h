@@ -18,17 +18,22 @@ class DownloadExchange {
   Downloads& downloads() { return downloads_; }
   std::optional<DownloadTicket> Offer(const LentValue& value);  // See CommandServices.
   void OnFrame(raft::NodeId from, std::string_view payload);
-  void Tick(bool begins_second);
+  void OnSecond();
+  void LimitPinned(size_t bytes_max) { offers_.LimitPinned(bytes_max); }
 
  private:
   raft::NodeId self() const;
+  bool IsLocal(raft::NodeId node) const { return node == self() || node == raft::kNobody; }
   void Send(raft::NodeId to, DownloadMessage message);
+  void SendLater(raft::NodeId to, DownloadMessage message);
+  void Serve();
   void Deliver(raft::NodeId from, DownloadMessage message);
 
   ShardLoop& loop_;
   Peers& peers_;
   DownloadOffers offers_;
   Downloads downloads_;
+  bool serves_later_ = false;
 };
 
 }  // namespace server

@@ -152,7 +152,7 @@ size_t CommandBatcher::ShortenToCalls(CommandRun& run) const {
     const bool returns_values = ReturnsValues(run, portion);
     if (returns_values) bytes += FirstRoomBytes(run.value_bytes, /*is_first=*/false);
     bytes += kCallOverheadBytes + run.RawOf(portion).size();
-    is_full = bytes >= most || (returns_values && run.options.lacks_rooms);
+    is_full = bytes >= most || (returns_values && run.options.speaks_040);
   }
   if (is_full && units < run.round_units()) run.Narrow(units);
   run.Shorten(units);

@@ -41,9 +41,8 @@ class CommandRun {
     bool ordered = false;  // All units take effect in order, and not only those of each partition.
     bool local = false;    // Its batches stay on this node.
     bool needs_receipts =
-        false;                 // Its writes go to other nodes as calls, which outlast a failover.
-    bool lacks_rooms = false;  // The cluster speaks the protocol of 0.4.0, which has no ReplyRoom.
-    bool downloads = false;    // Its owner takes a DownloadTicket as the reply of a unit.
+        false;                // Its writes go to other nodes as calls, which outlast a failover.
+    bool speaks_040 = false;  // That protocol has no ReplyRoom and no downloads.
 
     bool operator==(const Options&) const = default;
   };
@@ -131,8 +130,8 @@ class CommandRun {
   std::span<const Portion> portions() const { return portions_; }
   size_t round_units() const { return round_units_; }
   bool writes() const { return writes_; }
-  // The reply of a transaction has no position for a ticket.
-  bool may_download() const { return options.downloads && !has_transaction_; }
+  // Whether a unit's reply may be a DownloadTicket. A transaction's reply cannot contain one.
+  bool may_download() const { return !options.speaks_040 && !has_transaction_; }
   uint64_t map_version() const { return map_version_; }  // The slots and portions are of that map.
   // Whether its portions must appear to run at one instant, which no single partition ensures.
   bool needs_one_instant() const { return needs_one_instant_; }

@@ -49,6 +49,9 @@ TEST_CASE("download: a full store returns a large string through any node, in or
            "$1\r\n1\r\n" + bulk + "$1\r\n1\r\n" + bulk + "+PONG\r\n"));
     CHECK(
         (ask(seat, ToResp({"CLIENT", "TRACKING", "ON"}) + get) == "+OK\r\n" + bulk + "+PONG\r\n"));
+    const std::string del = ToResp({"DEL", "a"}) + ToResp({"DEL", "b"}) + ToResp({"DEL", "c"});
+    CHECK((ask(seat, del + get + del) ==
+           ":0\r\n:0\r\n:0\r\n" + bulk + ":0\r\n:0\r\n:0\r\n+PONG\r\n"));
     CHECK(ask(seat, ToResp({"CLIENT", "REPLY", "SKIP"}) + get) == "+PONG\r\n");
   }
   const Seat follower = fleet.Leader(fleet.registry().map.OwnerOf("k")) % 3 + 1;
@@ -76,6 +79,21 @@ TEST_CASE("download: a crowd reads a long list through a full follower") {
   }
   for (RawConnection& reader : readers)
     CHECK((AwaitOutput(fleet, reader, "+PONG\r\n") == reply + "+PONG\r\n"));
+}
+
+TEST_CASE("download: a crowd of stalled readers stays within the pools, and holds up nobody") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
+  fleet.Form();
+  StoreAndFill(fleet);
+  const Seat follower = fleet.Leader(0) % 3 + 1;
+  std::deque<RawConnection> readers;
+  for (int i = 0; i < 120; ++i) readers.emplace_back(fleet.cluster, follower).SetWindow(0);
+  fleet.Run(2 * kSecond);
+  for (RawConnection& reader : readers) reader.Write(ToResp({"GET", "k"}));
+  fleet.Run(5 * kSecond);
+  readers.back().SetWindow(RawConnection::kUnlimited);
+  CHECK((AwaitOutput(fleet, readers.back(), "a\r\n") == BulkReplyOf(UploadValue('a'))));
+  CHECK(InfoNumber(fleet, follower, "stats", "evicted_clients") == 0);
 }
 
 TEST_CASE("download: a slow reader gets the value as it was, or is closed") {

@@ -2,8 +2,11 @@
 
 import argparse
 import concurrent.futures
+import contextlib
 import itertools
 import random
+import resource
+import signal
 import socket
 import sys
 import time
@@ -206,6 +209,24 @@ def overwrite_in_a_crowd(nodes: PromisedNodes) -> None:
         nodes.expect_no_eviction(lambda: list(pool.map(run, range(nodes.options.limit_mb))), len(value))
 
 
+def pipeline_in_a_crowd(nodes: PromisedNodes) -> None:
+    """Each request is small, but the half-read ones together are larger than the pool."""
+    commands = [("SET", "value", bytes(60_000))] * 3
+    nodes.run([("SET", key, bytes(MB)) for key in range(24)])
+    nodes.make_full()
+    nodes.call("DEL", *range(24))
+    node = nodes.servers[-1]
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(resp.Connection(node.port, timeout=nodes.options.timeout)) for _ in range(1400)]
+        time.sleep(1.5)  # The server adapts its buffers once a second.
+        node.signal(signal.SIGSTOP)
+        for client in clients:
+            client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 200_000)
+            client.send_all(commands)
+        node.signal(signal.SIGCONT)
+        expect({str(client.read_or_error()) for client in clients for _ in commands}, {"OK"}, "the replies")
+
+
 def exceed_the_pool(nodes: PromisedNodes) -> None:
     pool_bytes = int(nodes.servers[-1].info("memory")["maxmemory_work"])
     nodes.run([("SET", "{a}kept", 1), ("SET", "{a}value", bytes(MB))])
@@ -267,7 +288,7 @@ def give_all_keys_a_deadline(nodes: PromisedNodes) -> None:
 CASES: dict[str, Callable[[PromisedNodes], None]] = {
     "read": read_and_run, "take": take, "write": write, "side_by_side": work_side_by_side, "too_large": exceed_the_pool,
     "union": unite_large_sets, "pause": pause_during_a_reply, "deadlines": give_all_keys_a_deadline,
-    "crowd": overwrite_in_a_crowd, "huge": store_a_huge_string,
+    "crowd": overwrite_in_a_crowd, "small_crowd": pipeline_in_a_crowd, "huge": store_a_huge_string,
 }
 
 
@@ -278,6 +299,8 @@ def main() -> int:
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
     options = parser.parse_args()
     fixture.enter()
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     findings = fixture.Findings()
     is_cache = options.profile == "cache"
     shape = {"view": "one-redis", "partitions": options.partitions, "serves": ["http"]} if options.partitions else {}

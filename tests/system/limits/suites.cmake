@@ -30,6 +30,7 @@ loom_test(limits.promises_forwarded 900 ${promises} --limit-mb 256 --profile sto
           --cases read write crowd huge)
 loom_test(limits.promises_crowd 900 ${promises} --limit-mb 256 --partitions 1 --cases crowd)
 loom_test(limits.promises_crowd_across 900 ${promises} --limit-mb 256 --partitions 4 --cases crowd)
+loom_test(limits.promises_small_crowd 900 ${promises} --limit-mb 256 --profile store --cases small_crowd)
 loom_test(limits.small_container 900 ${small})
 loom_test(limits.hidden_limits 900 tests/run tests/system/limits/hidden_limits.py ${server} --limit-mb 256)
 loom_test(limits.later_effects 900 tests/run tests/system/limits/later_effects.py ${server} --limit-mb 128)
