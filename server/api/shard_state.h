@@ -38,9 +38,10 @@ struct NodeCounters {
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.
   // While memory is short, one half-read request may grow. Several could wait for each other.
   std::atomic<bool> request_has_priority = false;
-  std::atomic<int> message_backlogs = 0;       // Shards and mailboxes for which publishers wait.
-  std::atomic<int> invalidation_backlogs = 0;  // Those for which all writers wait.
-  BusyScripts scripts;                         // In a cluster.
+  std::atomic<uint64_t> upload_turn_ends_ms = 0;  // See Upload::TakeTurn.
+  std::atomic<int> message_backlogs = 0;          // Shards and mailboxes for which publishers wait.
+  std::atomic<int> invalidation_backlogs = 0;     // Those for which all writers wait.
+  BusyScripts scripts;                            // In a cluster.
   SharedDefinitions definitions;
   Cursors cursors;
   StoppedIndexes stopped_indexes;

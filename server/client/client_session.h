@@ -70,6 +70,7 @@ class ClientSession final : public Session {
   // With `unsent_values`, a value that is sent from its key counts as if it were copied. Otherwise
   // only what it has preserved counts, and only a share of the output that others hold too.
   size_t memory_bytes(bool unsent_values = true) const;
+  size_t pinned_bytes() const { return replies_.queue().PinnedBytes(); }
   // Estimates the memory that the session frees once its commands are answered and it is idle.
   size_t traffic_bytes() const;
   // Describes a broken invariant; empty if all hold. No command may be running.

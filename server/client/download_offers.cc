@@ -1,7 +1,6 @@
 #include "server/client/download_offers.h"
 
 #include <algorithm>
-#include <vector>
 
 #include "base/system_random.h"
 
@@ -16,10 +15,7 @@ std::optional<uint64_t> DownloadOffers::Add(std::unique_ptr<OutputSource> source
 }
 
 void DownloadOffers::OnMessage(raft::NodeId from, const DownloadMessage& message) {
-  if (message.kind == DownloadMessage::Kind::kDrop) {
-    offers_.erase(message.id);
-    return;
-  }
+  if (message.kind == DownloadMessage::Kind::kDrop) return Drop(message.id);
   const auto found = offers_.find(message.id);
   if (found == offers_.end()) {
     return send_(
@@ -76,14 +72,9 @@ void DownloadOffers::OnSecond(base::BudgetRef memory) {
   }
 }
 
-void DownloadOffers::LimitPinned(size_t bytes_max) {
-  std::vector<std::pair<size_t, uint64_t>> pins;
-  for (const auto& [id, offer] : offers_) pins.emplace_back(offer.source->pinned_bytes(), id);
-  std::ranges::sort(pins);
-  size_t kept_bytes = 0;
-  for (const auto& [bytes, id] : pins) {
-    kept_bytes += bytes;
-    if (kept_bytes > bytes_max) offers_.erase(id);
+void DownloadOffers::ForEachPin(base::FunctionRef<void(uint64_t, size_t)> visit) const {
+  for (const auto& [id, offer] : offers_) {
+    if (const size_t bytes = offer.source->pinned_bytes()) visit(id, bytes);
   }
 }
 

@@ -26,7 +26,8 @@ class DownloadOffers {
   void Serve(base::FunctionRef<bool(raft::NodeId)> is_congested);
   bool has_work() const { return !asked_.empty(); }
   void OnSecond(base::BudgetRef memory);
-  void LimitPinned(size_t bytes_max);  // Drops the offers that pin the most.
+  void ForEachPin(base::FunctionRef<void(uint64_t id, size_t bytes)> visit) const;
+  void Drop(uint64_t id) { offers_.erase(id); }
 
  private:
   struct Offer {

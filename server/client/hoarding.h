@@ -20,7 +20,7 @@ class Hoarding {
     stalled_seconds_ = is_stalled ? stalled_seconds_ + 1 : 0;
     pinned_seconds_ = pins ? pinned_seconds_ + 1 : 0;
     if (stalled_seconds_ < kStalledSecondsMax && pinned_seconds_ < kPinnedSecondsMax) return false;
-    // Buffers are in the pool, where only waiting work misses them. A pinned value displaces keys.
+    // Only waiting work misses a buffer. A pinned value may also take the room of keys.
     const base::MemoryBudget::State budget = memory.state();
     return budget.is_awaited || (pins && !base::MayAllocate(memory, base::MemoryUse::kWork,
                                                             budget.pool_bytes + pinned_bytes));

@@ -143,6 +143,7 @@ size_t OutputQueue::ShareOfSources() const {
 }
 
 size_t OutputQueue::PinnedBytes() const {
+  if (source_bytes_ == 0) return 0;
   size_t bytes = 0;
   for (const Mark& mark : marks_) bytes += mark.source ? mark.source->pinned_bytes() : 0;
   return bytes;

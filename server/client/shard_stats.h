@@ -67,6 +67,7 @@ struct ShardStats {
   Counter client_bytes;          // 0 without maxmemory-clients, like the next.
   Counter largest_client_bytes;  // Among the clients that may be evicted.
   Counter traffic_bytes;         // See ClientSession::traffic_bytes. 0 without any limit of memory.
+  Counter pinned_bytes;          // See pinned_values.h.
   Counter message_bytes;         // See MessageBacklog, as for the next.
   Counter awaited_message_bytes;
   Counter keys_changed;  // Since the last save.

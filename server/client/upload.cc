@@ -45,14 +45,14 @@ bool Upload::IsNeeded(const SessionContext& context, const Session& session,
       request.arguments != command->string_at + 1 ||
       request.argument_bytes <= state.memory.state().request_bytes_max)
     return false;
-  const size_t bytes = RequestMemory::BytesFor(state, request);
+  // A whole request may take half of the free memory. The write asks for its value once more, and
+  // another node reserves nothing while the request arrives here.
+  const size_t bytes = 2 * RequestMemory::BytesFor(state, request);
   if (state.clustered()) {
     const uint32_t partition = state.partition_map.OwnerOf(parser.CompleteArguments()[1]);
     const PartitionPlacement* placement = state.PlacementOf(partition);
     const raft::NodeId leader = placement != nullptr ? placement->last_leader : raft::kNobody;
-    // Nothing is reserved there while the request arrives, so it counts on only half.
-    if (leader != state.topology->self && context.owner.UnusedOnPeer(leader) / 2 < bytes)
-      return true;
+    if (leader != state.topology->self && context.owner.UnusedOnPeer(leader) < bytes) return true;
   }
   return !base::MayAllocate(state.memory, base::MemoryUse::kRequest, bytes);
 }
@@ -87,6 +87,7 @@ bool Upload::Continue(size_t later_bytes, base::FunctionRef<bool()> feed) {
   const size_t waiting_bytes = piece_.size() + (reads_string() ? later_bytes : 0);
   if (!has_arrived_ && waiting_bytes < RequestMemory::kUnaskedBytes) return false;
   Check();
+  if (!is_answered_ && !status_.held()) AwaitTurn();
   if (!is_answered_ && !status_.held()) Reserve(std::min(waiting_bytes, kUploadPieceBytes));
   if (is_answered_ || status_.held() || status_.ended()) return true;
   while (piece_.size() < kUploadPieceBytes && reads_string() && feed()) Read();
@@ -126,6 +127,31 @@ void Upload::Check() {
   if (replies_.awaited() != 0) return status_.Add(Hold::kDrain);  // They may wait for memory too.
   PreparedCommand prepared = Prepare();
   if (!dispatcher_.AdmitStep(prepared)) OnAnswered();
+}
+
+// A node's uploads take turns. Side by side, their parts could displace all keys before any is
+// whole. One that pauses lets the next begin.
+bool Upload::TakeTurn() {
+  constexpr uint64_t kPauseMsMax = 2000;
+  const uint64_t now_ms = context_.state.time.monotonic_ms;
+  std::atomic<uint64_t>& shared_ms = context_.state.counters.upload_turn_ends_ms;
+  uint64_t before_ms = shared_ms;
+  if (turn_ends_ms_ == 0 && now_ms < before_ms) return false;
+  if (shared_ms.compare_exchange_strong(before_ms, now_ms + kPauseMsMax))
+    turn_ends_ms_ = now_ms + kPauseMsMax;
+  return turn_ends_ms_ != 0;
+}
+
+void Upload::AwaitTurn() {
+  if (TakeTurn()) return;
+  const auto is_free = [&state = context_.state] {
+    return state.time.monotonic_ms >= state.counters.upload_turn_ends_ms;
+  };
+  if (replies_.retry().WaitUntil(is_free,
+                                 [&status = status_] { status.Release(Hold::kRequestMemory); }))
+    return status_.Add(Hold::kRequestMemory);
+  replies_.retry().End();
+  Refuse("TRYAGAIN Other large values have been arriving for too long: send it again");
 }
 
 void Upload::Reserve(size_t piece_bytes) {
@@ -180,6 +206,7 @@ void Upload::Refuse(std::string_view error) {
 
 void Upload::OnAnswered() {
   is_answered_ = true;
+  context_.state.counters.upload_turn_ends_ms.compare_exchange_strong(turn_ends_ms_, 0);
   session_.tracking.caching.reset();  // CLIENT CACHING applies to one command.
   lifetime_.End();
 }

@@ -36,8 +36,10 @@ class Upload {
  private:
   void Read();
   PreparedCommand Prepare() const;
-  // These two hold the session or answer the command if the next step cannot be sent now.
+  bool TakeTurn();
+  // These three hold the session or answer the command if the next step cannot be sent now.
   void Check();
+  void AwaitTurn();
   void Reserve(size_t piece_bytes);
   void SendPiece();
   void Finish();
@@ -58,6 +60,7 @@ class Upload {
   std::vector<std::string> args_;
   std::string piece_;
   uint64_t sent_bytes_ = 0;
+  uint64_t turn_ends_ms_ = 0;  // 0 until it has had its turn.
   base::Reservation memory_{context_.state.memory, base::MemoryUse::kRequest};
   bool has_arrived_ = false;
   bool is_answered_ = false;

@@ -125,7 +125,7 @@ void MemoryWatch::UpdateBudget(uint64_t now_ms, const MemoryParts& parts) {
       .buffers = written + SumOverShards(shards_, &ShardMemory::log_bytes) +
                  SumOverShards(shards_, &ShardMemory::peer_bytes) +
                  shards_.Sum(&ShardStats::traffic_bytes) + shards_.Sum(&ShardStats::message_bytes) +
-                 resident - without_sockets,
+                 shards_.Sum(&ShardStats::pinned_bytes) + resident - without_sockets,
       .reserved = reserved.work,
       .unwritten = reserved.unwritten,
       .record_bytes = MostOverShards(shards_, &ShardMemory::record_bytes),

@@ -7,8 +7,8 @@
 #include "server/call/protocol_version.h"
 #include "server/cluster/peer/stand_in.h"
 #include "server/commands/cluster/cluster_view.h"
-#include "server/shard/memory/data_budget.h"
 #include "server/shard/memory/memory_limit.h"
+#include "server/shard/memory/pinned_values.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/replicas/partition_settings.h"
 #include "storage/keyspace/slot_index.h"
@@ -32,9 +32,10 @@ void WatchMemory(Shard& shard, const TickSchedule& schedule) {
   const uint64_t limit = shard.settings().process_bytes_max();
   const bool is_short = shard.group().shared().memory.pressure >= MemoryPressure::kHigh ||
                         (limit != 0 && shard.stats().client_bytes.get() > limit / 64);
-  if (is_short || schedule.Every(100)) shard.clients().LimitMemory();
-  if (is_short && shard.clients().StaysOverLimit())
-    shard.download_exchange().LimitPinned(ClientBudget(shard.settings(), MemoryPressure::kOver));
+  if (is_short || schedule.Every(100)) {
+    LimitPinnedValues(shard);
+    shard.clients().LimitMemory();
+  }
   MessageBacklog& backlog = shard.clients().backlog();
   if (is_short || backlog.slows_publishers() || schedule.Every(100)) backlog.Refresh();
   shard.clients().ReleaseThrottled();

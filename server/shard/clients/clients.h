@@ -47,7 +47,6 @@ class Clients final : public SessionOwner, public ClientsApi {
   // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
   // it goes first.
   void LimitMemory();
-  bool StaysOverLimit();  // Whether the process has exceeded its limit for too long.
   MessageBacklog& backlog() { return backlog_; }
   // Lets throttled connections read again: 64 KiB a tick while memory is critical, else all.
   // Without throttling, clients could write faster than eviction and defragmentation free memory.
@@ -87,6 +86,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void RunSlices();
   void LimitSockets();
   void LimitDraining();
+  bool StaysOverLimit();
 
   // SessionOwner
   void OnActive(uint64_t connection) override;

@@ -15,11 +15,11 @@ class DownloadExchange {
  public:
   DownloadExchange(ShardLoop& loop, Peers& peers);
 
+  DownloadOffers& offers() { return offers_; }
   Downloads& downloads() { return downloads_; }
   std::optional<DownloadTicket> Offer(const LentValue& value);  // See CommandServices.
   void OnFrame(raft::NodeId from, std::string_view payload);
   void OnSecond();
-  void LimitPinned(size_t bytes_max) { offers_.LimitPinned(bytes_max); }
 
  private:
   raft::NodeId self() const;

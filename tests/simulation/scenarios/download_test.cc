@@ -96,6 +96,30 @@ TEST_CASE("download: a crowd of stalled readers stays within the pools, and hold
   CHECK(InfoNumber(fleet, follower, "stats", "evicted_clients") == 0);
 }
 
+TEST_CASE("download: stalled readers of overwritten values do not empty a cache") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "allkeys-lru"));
+  fleet.Form();
+  Client client(fleet.cluster);
+  client.timeout = 60 * kSecond;
+  for (int page = 0; page < 1000; ++page)
+    client.Insist({"SET", std::to_string(page), std::string(60'000, '\0')});
+  const Words set = {"SET", "k", UploadValue('a', kUploadBytes / 4)};
+  client.Insist(set);
+  fleet.Run(3 * kSecond);
+  const uint64_t before = std::stoull(client.Insist({"DBSIZE"}).text);
+  Seat seat = fleet.Leader(0);
+  SUBCASE("on the leader") {}
+  SUBCASE("on a follower") { seat = seat % 3 + 1; }
+  std::deque<RawConnection> readers;
+  for (int i = 0; i < 12; ++i) {
+    readers.emplace_back(fleet.cluster, seat).SetWindow(0);
+    readers.back().Write(ToResp({"GET", "k"}));
+    fleet.Run(300 * kMillisecond);
+    client.Insist(set);
+  }
+  CHECK(std::stoull(client.Insist({"DBSIZE"}).text) > before * 3 / 4);
+}
+
 TEST_CASE("download: a slow reader gets the value as it was, or is closed") {
   Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
   fleet.Form();

@@ -70,6 +70,36 @@ TEST_CASE("upload: a full cache evicts for the bytes that have arrived, and for 
   CHECK(pages() == left);
 }
 
+TEST_CASE("upload: concurrent ones take turns, so they do not empty a cache") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "allkeys-lru"));
+  fleet.Form();
+  Client client(fleet.cluster);
+  for (int page = 0; page < 1000; ++page)
+    client.Insist({"SET", std::to_string(page), std::string(60'000, '\0')});
+  fleet.Run(3 * kSecond);
+  const uint64_t before = std::stoull(client.Insist({"DBSIZE"}).text);
+  std::deque<RawConnection> senders;
+  for (int i = 0; i < 8; ++i) {
+    senders.emplace_back(fleet.cluster, fleet.Leader(0))
+        .Write(ToResp({"SET", "k", UploadValue('a', kUploadBytes / 2)}));
+  }
+  for (RawConnection& sender : senders) CHECK(AwaitOutput(fleet, sender, "\r\n") == "+OK\r\n");
+  CHECK(std::stoull(client.Insist({"DBSIZE"}).text) > before / 2);
+}
+
+TEST_CASE("upload: an empty store takes a string of any size that fits") {
+  Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
+  fleet.Form();
+  Client client(fleet.cluster, fleet.Leader(0));
+  client.timeout = 60 * kSecond;
+  for (size_t megabytes = 6; megabytes <= 16; ++megabytes) {
+    CAPTURE(megabytes);
+    CHECK(client.Call({"SET", "k", UploadValue('a', megabytes << 20)}).text == "OK");
+    client.Insist({"DEL", "k"});
+    fleet.Run(2 * kSecond);
+  }
+}
+
 TEST_CASE("upload: it may end in the reserve of a store") {
   Fleet fleet(UploadPlan(/*partitions=*/1, "noeviction"));
   fleet.Form();
