@@ -42,6 +42,11 @@ if(NOT LOOM_FAILPOINTS)
   loom_test(integration.failpoints_refused 60 env LOOMCACHE_FAILPOINTS=wal.rotate=crash ${server} --check-config)
   set_tests_properties(integration.failpoints_refused PROPERTIES PASS_REGULAR_EXPRESSION "built without failpoints")
 endif()
+# All connections are lent to I/O threads.
+set(lending env LOOMCACHE_IO_THREADS=3 LOOMCACHE_IO_THREADS_ALWAYS_ACTIVE=yes)
+loom_test(integration.lent 600 ${lending} $<TARGET_FILE:integration_test>
+          "--test-case=tls:*,blocking:*,scripts:*,malformed:*")
+loom_test(integration.lent_closing 300 ${lending} tests/run tests/system/integration/test_closing.py ${server})
 loom_test(integration.client_filters 120 tests/run tests/system/integration/test_client_filters.py ${server})
 loom_test(integration.http_clients 300 tests/run tests/system/integration/test_http_clients.py ${server})
 loom_test(integration.closing 300 tests/run tests/system/integration/test_closing.py ${server})

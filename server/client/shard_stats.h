@@ -53,8 +53,12 @@ struct ShardStats {
   Counter forwarded_hits;    // The share of keyspace_hits that other nodes have reported.
   Counter expiry_cut_short;  // Expiry cycles that ran out of time.
   Counter moved;             // Replies that sent a client elsewhere.
-  Counter helped_writes;     // See SendHelpers.
-  Counter sent_to_master;    // Commands, in one Redis with one partition.
+  Counter lent_reads;        // Those that an I/O thread has made, also for the next.
+  Counter lent_writes;
+  Counter loop_busy_ms;  // See EventLoop::busy_ms, also for the next.
+  Counter io_threads_busy_ms;
+  Counter io_threads;      // In use now.
+  Counter sent_to_master;  // Commands, in one Redis with one partition.
   Counter log_writes;
   Counter elections_won;  // Includes leaderships that were handed over.
   Counter checkpoints;
@@ -104,7 +108,10 @@ struct ShardStats {
                              &forwarded_hits,
                              &expiry_cut_short,
                              &moved,
-                             &helped_writes,
+                             &lent_reads,
+                             &lent_writes,
+                             &loop_busy_ms,
+                             &io_threads_busy_ms,
                              &sent_to_master,
                              &log_writes,
                              &checkpoints,

@@ -231,7 +231,7 @@ std::string ServerSection(const InfoParts& parts) {
   section.Add("lru_clock", now_s & 0xffffff);
   section.Add("executable", std::filesystem::read_symlink("/proc/self/exe", ignored).string());
   section.Add("config_file", parts.node.config_file);
-  section.Add("io_threads_active", 0);
+  section.Add("io_threads_active", parts.caller.group().Sum(&ShardStats::io_threads) != 0 ? 1 : 0);
   section.Add("availability_zone", settings.node_zone);
   AddListeners(settings, section);
   section.Add("io_uring_active", parts.caller.clients().uses_io_uring() ? 1 : 0);
@@ -379,7 +379,11 @@ std::string StatsSection(const InfoParts& parts) {
   section.Add("keyspace_forwarded_hits", parts.Sum(&ShardInfo::forwarded_hits));
   AddReplicaReads(parts, section);
   section.Add("total_moved_replies", parts.Sum(&ShardInfo::moved));
-  section.Add("io_threaded_writes_processed", parts.Sum(&ShardInfo::helped_writes));
+  section.Add("io_threaded_reads_processed", parts.Sum(&ShardInfo::lent_reads));
+  section.Add("io_threaded_writes_processed", parts.Sum(&ShardInfo::lent_writes));
+  section.Add("io_threads_in_use", parts.Sum(&ShardInfo::io_threads));
+  section.Add("io_threads_busy_ms", parts.Sum(&ShardInfo::io_threads_busy_ms));
+  section.Add("eventloop_busy_ms", parts.Sum(&ShardInfo::loop_busy_ms));
   section.Add("total_commands_sent_to_master", parts.Sum(&ShardInfo::sent_to_master));
   AddBackground(background, section);
   return section.text();

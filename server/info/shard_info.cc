@@ -34,7 +34,11 @@ void CopyCounters(const ShardStats& stats, ShardInfo& info) {
   info.keyspace_misses = stats.keyspace_misses.get();
   info.forwarded_hits = stats.forwarded_hits.get();
   info.moved = stats.moved.get();
-  info.helped_writes = stats.helped_writes.get();
+  info.lent_reads = stats.lent_reads.get();
+  info.lent_writes = stats.lent_writes.get();
+  info.loop_busy_ms = stats.loop_busy_ms.get();
+  info.io_threads_busy_ms = stats.io_threads_busy_ms.get();
+  info.io_threads = stats.io_threads.get();
   info.sent_to_master = stats.sent_to_master.get();
   info.log_writes = stats.log_writes.get();
   info.checkpoints = stats.checkpoints.get();

@@ -50,7 +50,11 @@ struct ShardInfo {
   uint64_t keyspace_misses = 0;
   uint64_t forwarded_hits = 0;
   uint64_t moved = 0;
-  uint64_t helped_writes = 0;
+  uint64_t lent_reads = 0;
+  uint64_t lent_writes = 0;
+  uint64_t loop_busy_ms = 0;
+  uint64_t io_threads_busy_ms = 0;
+  uint64_t io_threads = 0;
   uint64_t sent_to_master = 0;
   uint64_t log_writes = 0;
   uint64_t checkpoints = 0;

@@ -29,6 +29,7 @@ constexpr int64_t kWarnBeforeS = 7 * 24 * 3600;
 
 // File descriptors that clients cannot take: for log segments, RocksDB and peers.
 constexpr rlim_t kReservedFiles = 128;
+constexpr rlim_t kFilesPerIoThread = 4;    // Of its event loop.
 constexpr rlim_t kValueFilesMax = 65'536;  // For 4 TB.
 
 constexpr const char* kDurabilityUnsaved =
@@ -80,8 +81,9 @@ bool TouchesTls(const std::vector<std::string_view>& names_and_values) {
 int64_t RaiseFileLimit(const Settings& settings) {
   rlimit files{};
   if (getrlimit(RLIMIT_NOFILE, &files) != 0) return settings.maxclients;
-  const rlim_t reserved =
-      kReservedFiles + (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMin);
+  const rlim_t reserved = kReservedFiles +
+                          kFilesPerIoThread * static_cast<rlim_t>(settings.io_threads - 1) +
+                          (settings.http_port == 0 ? 0 : HttpServer::kConnectionsMin);
   // Value files and further HTTP connections get theirs only as far as the hard limit allows, and
   // take none from clients.
   const rlim_t wanted =

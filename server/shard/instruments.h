@@ -2,6 +2,7 @@
 // transactions. A server has no instruments.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -28,6 +29,7 @@ class Instruments {
   virtual void Adjust(WorkspaceOptions& options) = 0;
   virtual void Adjust(ReplicaUse& use) = 0;
   virtual void Adjust(ReplyRoom& room) = 0;
+  virtual void AdjustIoThreads(size_t& count, size_t most) = 0;
 
   virtual void OnRegistry(const Registry& registry) = 0;  // Before its replicas are opened.
   virtual void OnStarted(Shard& shard) = 0;

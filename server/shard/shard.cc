@@ -105,7 +105,7 @@ Shard::Shard(ShardGroup& group, ShardState state, const NodeEvents& node)
                  return settings().maxmemory_policy == MaxmemoryPolicy::kNoEviction &&
                         loop_.state().topology->protocol_version > kProtocolOf040;
                }}),
-      clients_(loop_, session_context_,
+      clients_(loop_, hosts_, session_context_,
                {.on_closed = [this](const Session& session) { OnClientClosed(session); },
                 .on_progress = [this] { exchange_.Flush(); }}),
       ports_(loop_, clients_),
@@ -189,6 +189,7 @@ void Shard::OnTick() {
   log_.Tick();
   peers_.Tick(now_ms);
   clients_.EndDuePauses(now_ms);
+  clients_.Tick();
   router_.Tick();
   coordinator_.Tick();
   call_sender_.Tick();

@@ -2,6 +2,7 @@
 // the other shards.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -64,6 +65,12 @@ class ShardLoop final : public Scheduler {
   // Call it after reading a command's bytes. A time from before a process pause could make an
   // expired lease look valid.
   void UpdateTime();
+  uint64_t ReadNs() { return read_ns_ = base::ReadMonotonicNs(); }  // The time stays as it is.
+  // Advances the time to the last ReadNs. That mostly saves reading the clocks.
+  void CatchUpTime() {
+    if (read_ns_ / 1'000'000 > monotonic_ms()) return UpdateTime();
+    state_.monotonic_ns = std::max(state_.monotonic_ns, read_ns_);
+  }
   // Runs `work` in the middle of a command, for which the time must stand still.
   void KeepingTime(base::FunctionRef<void()> work);
 
@@ -99,6 +106,7 @@ class ShardLoop final : public Scheduler {
 
   ShardGroup& group_;
   ShardState state_;
+  uint64_t read_ns_ = 0;
   SlowClock slow_clock_;
   ShardStats stats_;
   storage::AccessClock access_clock_;

@@ -102,8 +102,11 @@ class Database {
   }
 
   // A pipeline calls Prefetch for all its keys, then PrefetchItem for all, then Find.
-  void Prefetch(uint64_t hash) const { table_.Prefetch(hash); }          // The bucket.
-  void PrefetchItem(uint64_t hash) const { table_.PrefetchItem(hash); }  // The item, after that.
+  void PrefetchDirectory(uint64_t hash) const { table_.PrefetchDirectory(hash); }
+  void Prefetch(uint64_t hash) const { table_.Prefetch(hash); }  // The bucket.
+  // That many cache lines of the item, after the bucket.
+  void PrefetchItem(uint64_t hash, size_t lines = 1) const { table_.PrefetchItem(hash, lines); }
+  uint64_t hash_seed() const { return table_.hash_seed(); }
 
   // Creates the key or replaces its value, whatever its type was. Clears the expiry and the note
   // unless `keep_expiry`. This and every other change to a value, name or expiry ends a lease.

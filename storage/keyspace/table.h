@@ -124,15 +124,20 @@ class Table {
   // Finds an item by its address. It must be in the table.
   SlotRef FindItem(uint64_t hash, const Item* item) const;
 
+  void PrefetchDirectory(uint64_t hash) const {
+    if (size_ != 0) PrefetchLine(&entries_[IndexOf(hash)]);
+  }
   void Prefetch(uint64_t hash) const {
     if (size_ != 0) PrefetchLine(BucketOf(hash));
   }
-  void PrefetchItem(uint64_t hash) const {
+  void PrefetchItem(uint64_t hash, size_t lines = 1) const {
     if (size_ == 0) return;
     const Bucket* bucket = BucketOf(hash);
     const uint64_t matches = bucket->Matches(Fingerprint(hash));
     // Chained buckets are rare, so they are not prefetched.
-    if (matches != 0) PrefetchLine(ItemOf(bucket->slots[std::countr_zero(matches) >> 3]));
+    if (matches == 0) return;
+    const void* const item = ItemOf(bucket->slots[std::countr_zero(matches) >> 3]);
+    for (size_t i = 0; i < lines; ++i) PrefetchLine(static_cast<const char*>(item) + 64 * i);
   }
 
   // The key must not be there.

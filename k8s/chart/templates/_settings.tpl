@@ -65,7 +65,7 @@ free space. The server's own default does not do: in an emptyDir, it sees the ma
       "cluster-preferred-endpoint-type" "hostname" "bootstrap-expect" (toString .Values.cluster.bootstrapExpect)
       "discovery" "dns" "discovery-dns-service" (printf "%s-headless" (include "loomcache.name" .))) -}}
   {{- if not .Values.cluster.bootstrapExpect }}{{ $_ := set $all "cluster-allow-join" "yes" }}{{ end -}}
-  {{- if not (hasKey (.Values.settings | default dict) "io-threads") }}{{ $_ := set $all "threads" "auto" }}{{ end -}}
+  {{- $_ := set $all "threads" "auto" -}}
   {{- if .Values.tls.enabled }}{{ $_ := set $all "tls-cluster" "yes" }}{{ end -}}
 {{- end -}}
 {{- if .Values.cluster.sentinel -}}

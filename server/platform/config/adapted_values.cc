@@ -30,7 +30,8 @@ constexpr Replacement kReplacements[] = {
 };
 
 // Redis has no such limit for these settings.
-constexpr std::string_view kLimited[] = {"databases", "proto-max-bulk-len", "threads"};
+constexpr std::string_view kLimited[] = {"databases", "proto-max-bulk-len", "threads",
+                                         "io-threads"};
 
 std::string Warning(const Setting& setting, std::string_view value, std::string_view used,
                     std::string_view why) {

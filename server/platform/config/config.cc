@@ -288,13 +288,17 @@ void Config::SettleCluster() {
   }
 }
 
-// A single server executes one command at a time, and further threads cost it more CPU per command.
-// In a cluster, each thread has a log of up to two segments, and links to all nodes.
+// A single server executes one command at a time. In a cluster, each thread has a log of up to two
+// segments, and links to all nodes. I/O threads leave one core to the log and the kernel.
 void Config::SettleThreads(int64_t cores) {
   constexpr int64_t kAutomaticThreadsMax = 8;
   threads_are_auto_ = settings_.threads == kAutomaticThreads;
   if (threads_are_auto_)
     settings_.threads = settings_.cluster_enabled ? std::min(cores, kAutomaticThreadsMax) : 1;
+  io_threads_are_auto_ = settings_.io_threads == kAutomaticThreads;
+  if (io_threads_are_auto_)
+    settings_.io_threads =
+        std::max(std::min(cores - 1, 1 + kAutomaticThreadsMax), settings_.threads);
 }
 
 // Emits one warning per reason, which lists all affected settings.
@@ -443,6 +447,7 @@ std::expected<void, std::string> Config::Rewrite() {
   }
   Settings written = settings_;
   if (threads_are_auto_) written.threads = kAutomaticThreads;
+  if (io_threads_are_auto_) written.io_threads = kAutomaticThreads;
   std::vector<NewLine> lines;
   for (size_t i = 0; i < origins_.size(); ++i) {
     if (origins_[i] < Origin::kCommandLine) continue;

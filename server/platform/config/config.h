@@ -120,6 +120,7 @@ class Config {
   Settings configured_;          // See Configured.
   std::vector<Origin> configured_origins_;
   bool threads_are_auto_ = false;  // Settings::threads has the outcome.
+  bool io_threads_are_auto_ = false;
   std::string file_;
   std::vector<std::string> warnings_;
   std::set<const Setting*> warned_of_;  // Ignored settings that were already reported.

@@ -26,7 +26,7 @@ constexpr std::string_view kReplication = "Redis's replication protocol has no s
 constexpr std::string_view kScripts = "scripts have one set of functions";
 constexpr std::string_view kSessions = "TLS sessions are kept as OpenSSL does it";
 constexpr std::string_view kStatistics = "no such statistics are kept";
-constexpr std::string_view kThreads = "'threads' divides the work by itself";
+constexpr std::string_view kThreads = "the I/O threads divide the work by themselves";
 
 constexpr std::string_view kNoHelp;  // The kind has the reason.
 

@@ -21,18 +21,20 @@ constexpr ShutdownWord kShutdownWords[] = {{"save", &ShutdownOptions::save},
                                            {"now", &ShutdownOptions::now},
                                            {"force", &ShutdownOptions::force}};
 
+template <int64_t Settings::*kField>
 std::string ParseThreads(Settings& settings, Arguments arguments) {
   if (arguments.size() != 1) return "wrong number of arguments";
   const bool is_auto = strcasecmp(arguments[0].c_str(), "auto") == 0;
   const int64_t count = base::ParseNumber<int64_t>(arguments[0]).value_or(0);
   if (!is_auto && (count < 1 || count > kThreadsMax))
     return "argument must be between 1 and " + std::to_string(kThreadsMax) + " inclusive, or auto";
-  settings.threads = is_auto ? kAutomaticThreads : count;
+  settings.*kField = is_auto ? kAutomaticThreads : count;
   return {};
 }
 
+template <int64_t Settings::*kField>
 std::string FormatThreads(const Settings& settings) {
-  return settings.threads == kAutomaticThreads ? "auto" : std::to_string(settings.threads);
+  return settings.*kField == kAutomaticThreads ? "auto" : std::to_string(settings.*kField);
 }
 
 template <ShutdownOptions Settings::*kField>
@@ -159,7 +161,12 @@ std::string FormatRenamedCommands(const Settings& settings) {
 
 }  // namespace
 
-SpecialKind ThreadsValue() { return {ParseThreads, FormatThreads, nullptr, "1 to 128, auto"}; }
+template <int64_t Settings::*kField>
+SpecialKind ThreadsValue() {
+  return {ParseThreads<kField>, FormatThreads<kField>, nullptr, "1 to 128, auto"};
+}
+template SpecialKind ThreadsValue<&Settings::threads>();
+template SpecialKind ThreadsValue<&Settings::io_threads>();
 
 template <ShutdownOptions Settings::*kField>
 SpecialKind ShutdownValue() {

@@ -8,7 +8,8 @@ namespace server {
 
 inline constexpr int64_t kThreadsMax = 128;
 inline constexpr int64_t kAutomaticThreads = 0;  // Config::Load replaces it with a number.
-SpecialKind ThreadsValue();                      // threads auto, or a number
+template <int64_t Settings::*kField>
+SpecialKind ThreadsValue();  // threads auto, or a number
 
 template <ShutdownOptions Settings::*kField>
 SpecialKind ShutdownValue();  // shutdown-on-sigterm nosave now

@@ -180,11 +180,15 @@ std::vector<Setting> ProcessRows() {
       {"profile", When::kAtStart, "store", Enum<&Settings::profile>(kProfiles),
        "`cache` changes the defaults of other settings: the server fits its container, evicts, and "
        "keeps nothing on disk."},
-      {"threads", When::kAtStart, "1", ThreadsValue(),
-       "In a cluster, the threads run their partitions in parallel. Threads without a partition "
-       "encrypt and send replies while the first one is busy. `auto` follows the CPU limit "
-       "in a cluster, up to 8, and is 1 on a single server. Any restart may change it.",
-       "io-threads"},
+      {"threads", When::kAtStart, "1", ThreadsValue<&Settings::threads>(),
+       "In a cluster, the threads run their partitions in parallel. `auto` follows the CPU limit "
+       "in a cluster, up to 8, and is 1 on a single server. Any restart may change it."},
+      {"io-threads", When::kAtStart, "auto", ThreadsValue<&Settings::io_threads>(),
+       "The threads that receive and send for clients, including the main one. The others start "
+       "when it is busy. `auto` is one less than the CPU limit, up to 9, and at least `threads`."},
+      {"io-threads-always-active", When::kAtStart, "no",
+       BoolKind{&Settings::io_threads_always_active},
+       "Use all `io-threads` at any load. It is for tests and measurements."},
       {"io-uring", When::kAtStart, "yes", BoolKind{&Settings::io_uring},
        "Serve many clients with one system call, if the system allows io_uring. `INFO` shows the "
        "outcome as `io_uring_active`."},

@@ -162,6 +162,8 @@ struct Settings {
   std::string appendfilename;
   std::string cluster_config_file;
   int64_t threads = 0;
+  int64_t io_threads = 0;
+  bool io_threads_always_active = false;
   bool daemonize = false;
   Supervised supervised = {};
   bool io_uring = false;

@@ -3,6 +3,7 @@
 
 #include <uv.h>
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <span>
@@ -27,6 +28,8 @@ class EventLoop {
 
   // A monotonic time that is read once per iteration.
   uint64_t now_ms() const { return uv_now(&loop_); }
+  // The time in which it has not waited for events. Any thread may call it.
+  uint64_t busy_ms() const { return busy_ms_.load(std::memory_order_relaxed); }
   // All sockets of the loop read into this buffer.
   std::span<char> read_buffer() { return read_buffer_; }
   SetupQueue& setups() { return setups_; }
@@ -41,7 +44,10 @@ class EventLoop {
   std::function<bool()> end_iteration_;
   Handle<uv_prepare_t> before_sleep_;
   Handle<uv_idle_t> stay_awake_;
+  Handle<uv_check_t> after_sleep_;
   bool awake_ = false;
+  uint64_t woke_ms_ = 0;
+  std::atomic<uint64_t> busy_ms_ = 0;
 };
 
 }  // namespace server

@@ -19,7 +19,6 @@
 namespace server {
 namespace {
 
-constexpr size_t kRecordBytes = 16 << 10;         // The most that one TLS record holds.
 constexpr size_t kEncryptAtOnceBytes = 64 << 10;  // Encrypted per write attempt.
 constexpr size_t kEncryptInOneGoBytes = 1 << 20;
 constexpr int kReadsInOneGo = 32;             // As in libuv.
@@ -68,7 +67,6 @@ Socket::Socket(Stream stream, std::unique_ptr<TlsSession> session, User& user)
 }
 
 Socket::~Socket() {
-  Reclaim();
   *self_ = nullptr;
   if (batch_ != nullptr) batch_->Forget(*this);
   if (!session_ || !ready_ || encrypted_bytes_ != 0 || draining_) return;
@@ -145,7 +143,6 @@ void Socket::OnResult(ssize_t result, const char* bytes) {
 void Socket::Deliver(std::string_view bytes) {
   if (draining_) return;
   if (!session_) return user_->OnReceived(bytes);
-  Reclaim();
   session_->Feed(bytes);
   setups_ != nullptr ? QueueHandshake() : Decrypt();
 }
@@ -168,9 +165,8 @@ void Socket::ContinueHandshake() {
 
 void Socket::Decrypt() {
   const auto self = self_;  // A callback may destroy this socket.
-  std::array<char, kRecordBytes> plain;
+  std::array<char, TlsSession::kRecordBytes> plain;
   while (!draining_) {
-    Reclaim();
     size_t size = 0;
     const TlsSession::Outcome outcome = session_->Decrypt(plain.data(), plain.size(), size);
     if (!ready_ && session_->ready()) {
@@ -205,7 +201,6 @@ void Socket::OnReady() {
 
 // Returns false if the connection is broken. Reading detects that too.
 bool Socket::SendOutput(bool later) {
-  Reclaim();
   std::string bytes = session_->TakeOutput();
   if (bytes.empty()) return true;
   size_t sent = 0;
@@ -231,45 +226,24 @@ std::optional<size_t> Socket::TryWriteEncrypted(std::string_view bytes) {
 
 // Returns nothing if the bytes must take the usual way. Otherwise the result must be sent next.
 std::string Socket::EncryptForBatch(std::string_view bytes) {
-  const bool may_encrypt = ready_ && encrypted_bytes_ == 0 && bytes.size() <= kRecordBytes;
+  const bool may_encrypt =
+      ready_ && encrypted_bytes_ == 0 && bytes.size() <= TlsSession::kRecordBytes;
   return may_encrypt && session_->Encrypt(bytes) ? session_->TakeOutput() : std::string();
 }
 
-bool Socket::HasQueuedOutput() {
-  Reclaim();
-  return stream_->write_queue_size != 0;
+bool Socket::MayLend() const {
+  if (!reading_ || HasQueuedOutput()) return false;
+  return !session_ || (ready_ && encrypted_bytes_ == 0 && !waiting_done_);
 }
 
-std::shared_ptr<Socket::LentWrite> Socket::Lend(std::string_view bytes) {
-  if (HasQueuedOutput() || bytes.size() > std::min(kRecordBytes, piece_bytes_)) return nullptr;
-  if (session_ && (!ready_ || encrypted_bytes_ != 0 || waiting_done_)) return nullptr;
-  lent_ = std::make_shared<LentWrite>(*this, bytes);
-  return lent_;
+Socket::Loan Socket::Lend() {
+  StopReading();
+  return {descriptor_, session_.get(), buffer_.len};
 }
 
-// After an error the bytes are dropped. Reading detects the broken connection.
-bool Socket::LentWrite::Run() {
-  const std::lock_guard lock(mutex_);
-  if (has_run_) return true;
-  has_run_ = true;
-  if (TlsSession* session = socket_->session_.get())
-    bytes_ = session->Encrypt(bytes_) ? session->TakeOutput() : std::string();
-  const std::optional<size_t> sent =
-      SentBytesOf(send(socket_->descriptor_, bytes_.data(), bytes_.size(), MSG_NOSIGNAL));
-  bytes_.substr(sent.value_or(bytes_.size())).swap(bytes_);  // An idle socket must keep no buffer.
-  return bytes_.empty();
-}
-
-void Socket::LentWrite::SendRest() {
-  if (socket_ != nullptr) socket_->Reclaim();
-}
-
-// It waits at most for one write that does not block.
-void Socket::CompleteLentWrite() {
-  const std::shared_ptr<LentWrite> write = std::exchange(lent_, nullptr);
-  write->Run();
-  write->socket_ = nullptr;
-  if (!write->bytes_.empty()) (void)Send(std::move(write->bytes_), 0, [](bool) {});
+// After an error the bytes are dropped. The next read or write detects the broken connection.
+void Socket::TakeBack(std::string_view unsent) {
+  if (!unsent.empty()) (void)Send(std::string(unsent), 0, [](bool) {});
 }
 
 // uv_try_write would use write(), which takes a detour through the kernel's file layer.
@@ -301,13 +275,11 @@ size_t Socket::NextPieceBytes() const {
 }
 
 std::optional<size_t> Socket::TryWrite(base::Rope& bytes) {
-  Reclaim();
   if (bytes.is_flat()) return TryWrite(bytes.own());
   return session_ ? TryWriteEncrypted(bytes.Copy()) : TryWriteParts(bytes.Pieces());
 }
 
 size_t Socket::TryWriteParts(std::span<const std::string_view> parts) {
-  Reclaim();
   if (session_ || stream_->write_queue_size != 0) return 0;
   std::array<iovec, 64> vectors;
   msghdr message{};
@@ -324,7 +296,6 @@ size_t Socket::TryWriteParts(std::span<const std::string_view> parts) {
 }
 
 bool Socket::WriteAndWait(std::string_view bytes, OnWritten done) {
-  Reclaim();
   if (!session_ || !ready_) return Write(std::string(bytes), 0, std::move(done));
   if (!session_->Encrypt(bytes) || !SendOutput(/*later=*/true)) return false;
   waiting_done_ = std::move(done);
@@ -332,7 +303,6 @@ bool Socket::WriteAndWait(std::string_view bytes, OnWritten done) {
 }
 
 bool Socket::Write(std::string bytes, size_t begin, OnWritten done) {
-  Reclaim();
   if (!session_) return Send(std::move(bytes), begin, std::move(done));
   waiting_ = std::move(bytes);
   waiting_begin_ = begin;
@@ -422,7 +392,6 @@ void Socket::LimitUnread(size_t bytes) const {
 }
 
 bool Socket::Shutdown() {
-  Reclaim();
   if (session_ && ready_) {
     session_->SendCloseNotify();
     if (!SendOutput()) return false;

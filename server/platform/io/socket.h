@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -36,22 +35,11 @@ class Socket {
     virtual void OnBatchSent(size_t /*size*/) {}
   };
 
-  // A write that another thread may make. The socket completes it before any other use.
-  class LentWrite {
-   public:
-    LentWrite(Socket& socket, std::string_view bytes) : socket_(&socket), bytes_(bytes) {}
-    // Any thread may call it, and only the first call writes. Returns false if the kernel has not
-    // taken all bytes. The loop's thread must then call SendRest.
-    bool Run();
-    void SendRest();
-
-   private:
-    friend class Socket;
-
-    std::mutex mutex_;
-    bool has_run_ = false;
-    Socket* socket_;     // Null once the socket has completed the write.
-    std::string bytes_;  // After Run, those that are unsent, as they go on the wire.
+  // What another thread needs in order to serve the socket.
+  struct Loan {
+    int descriptor = -1;
+    TlsSession* session = nullptr;
+    size_t read_bytes = 0;  // The most that one read may take.
   };
 
   // `session` is null for a plain connection.
@@ -76,15 +64,18 @@ class Socket {
 
   // Returns how many bytes the socket accepted at once, or nullopt if the connection is broken.
   std::optional<size_t> TryWrite(std::string_view bytes) {
-    Reclaim();
     return session_ ? TryWriteEncrypted(bytes) : TryWriteRaw(bytes);
   }
-  // Returns null if the bytes are many, or earlier ones wait.
-  std::shared_ptr<LentWrite> Lend(std::string_view bytes);
+  // Whether it reads, and has nothing to finish.
+  bool MayLend() const;
+  // Stops reading. Until TakeBack, the socket must be neither used nor destroyed.
+  Loan Lend();
+  void TakeBack(std::string_view unsent);              // As these bytes go on the wire.
+  size_t piece_bytes() const { return piece_bytes_; }  // The most that one write may take.
   // Whether it has accepted bytes that the kernel has not. Destroying the socket would drop them.
-  bool HasQueuedOutput();
+  bool HasQueuedOutput() const { return stream_->write_queue_size != 0; }
   // Whether it has accepted bytes that the other side has not acknowledged.
-  bool HasUnsentOutput() { return HasQueuedOutput() || unsent_bytes() != 0; }
+  bool HasUnsentOutput() const { return HasQueuedOutput() || unsent_bytes() != 0; }
   std::optional<size_t> TryWrite(base::Rope& bytes);
   // The same for several parts, in one system call. Takes nothing with TLS or after an error.
   size_t TryWriteParts(std::span<const std::string_view> parts);
@@ -114,10 +105,6 @@ class Socket {
   struct Sending;
 
   static void OnRead(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
-  void Reclaim() {
-    if (lent_) CompleteLentWrite();
-  }
-  void CompleteLentWrite();
   void ReceiveAvailable();
   void OnResult(ssize_t result, const char* bytes);
   std::optional<size_t> TryWriteRaw(std::string_view bytes);
@@ -140,8 +127,6 @@ class Socket {
   User* user_;
   uv_buf_t buffer_{};
   SocketBatch* batch_ = nullptr;
-  std::shared_ptr<LentWrite>
-      lent_;  // While it is set, another thread may write and use `session_`.
   // A longer write is cut into pieces; see LimitUnsent. A result of io_uring has 32 bits.
   static constexpr size_t kPieceBytesMax = size_t{1} << 30;
   size_t piece_bytes_ = kPieceBytesMax;

@@ -16,6 +16,8 @@ bool LooksLikeTls(std::string_view first_bytes);
 
 class TlsSession {
  public:
+  static constexpr size_t kRecordBytes = 16 << 10;  // The most that one record holds.
+
   enum class Role { kServer, kClient };
   enum class Verify { kNo, kIfGiven, kRequired };  // The other side's certificate.
 

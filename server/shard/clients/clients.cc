@@ -43,20 +43,14 @@ std::unique_ptr<SocketBatch> OpenBatch(ShardLoop& loop) {
   return nullptr;
 }
 
-std::unique_ptr<SendHelpers> StartHelpers(ShardLoop& loop) {
-  const auto spare = static_cast<size_t>(loop.settings().threads - 1);
-  if (loop.index() != 0 || spare == 0) return nullptr;
-  return std::make_unique<SendHelpers>(loop.mailbox(), spare);
-}
-
 }  // namespace
 
-Clients::Clients(ShardLoop& loop, const SessionContext& context, Events events)
+Clients::Clients(ShardLoop& loop, HostTable& hosts, const SessionContext& context, Events events)
     : loop_(loop),
       context_(context),
       events_(std::move(events)),
       batch_(OpenBatch(loop)),
-      helpers_(StartHelpers(loop)) {}
+      lending_(loop, hosts, connections_) {}
 
 bool Clients::Add(Stream stream, ClientOrigin origin) {
   origin.file_descriptor = FileDescriptorOf(stream);
@@ -70,7 +64,8 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
     ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};
     return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
-                                        std::move(stream), std::move(tls), throttled_, draining_);
+                                        std::move(stream), std::move(tls), throttled_, draining_,
+                                        lending_);
   });
   loop_.stats().connections.Add();
   if (socket_share_bytes_ != 0) connection.LimitBuffers(socket_share_bytes_);
@@ -160,15 +155,6 @@ void Clients::Flush() {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
   }
-  const bool is_helped =
-      helpers_ && active_.size() >= SendHelpers::kRepliesMin && loop_.state().ServesOnHomeShard();
-  // The list may have a connection twice, so the helpers end before the batch refers to any output.
-  if (is_helped) {
-    for (const uint64_t number : active_) {
-      if (Connection* connection = connections_.Find(number)) connection->SendThrough(*helpers_);
-    }
-    helpers_->Flush();
-  }
   if (batch_ && active_.size() > 1) {
     for (const uint64_t number : active_) {
       if (Connection* connection = connections_.Find(number)) connection->SendInBatch();
@@ -177,8 +163,12 @@ void Clients::Flush() {
   }
   // A flush may run commands, which add to the list.
   for (size_t i = 0; i < active_.size(); ++i) {
-    if (Connection* connection = connections_.Find(active_[i])) connection->Flush();
+    Connection* const connection = connections_.Find(active_[i]);
+    if (connection == nullptr) continue;
+    connection->Flush();
+    lending_.Consider(*connection);
   }
+  lending_.Flush();
   active_.clear();
   connections_.FreeRemoved();
 }
@@ -279,7 +269,9 @@ void Clients::ReleaseThrottled() {
 
 void Clients::ServeNow() {
   busy_buffer_.resize(loop_.events().read_buffer().size());
+  lending_.Deliver();
   connections_.ForEach([this](Connection& connection) { connection.ServeNow(busy_buffer_); });
+  lending_.Flush();
 }
 
 void Clients::SetUsers(acl::UsersPtr users, bool reloaded) {
@@ -349,7 +341,7 @@ bool Clients::Dismiss(int64_t silent_ms, bool busy_too) {
 
 bool Clients::EndSessions() {
   draining_.Sweep();
-  bool answered = draining_.empty();
+  bool answered = draining_.empty() && !lending_.awaits_returns();
   connections_.ForEach([&](Connection& connection) {
     ClientSession& session = connection.session();
     if (session.is_replica()) return;  // It has yet to get the last writes.

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/clock.h"
 #include "server/shard/clients/connection.h"
 #include "server/shard/clients/message_backlog.h"
 #include "server/shard/clients/slot_table.h"
@@ -24,7 +23,7 @@ class Clients final : public SessionOwner, public ClientsApi {
     std::function<void()> on_progress;
   };
 
-  Clients(ShardLoop& loop, const SessionContext& context, Events events);
+  Clients(ShardLoop& loop, HostTable& hosts, const SessionContext& context, Events events);
 
   bool uses_io_uring() const { return batch_ && batch_->active(); }
 
@@ -35,14 +34,19 @@ class Clients final : public SessionOwner, public ClientsApi {
   // `visit` may close sessions.
   void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
 
-  // Once in each iteration, before the log is flushed: gives slices to the sessions that wait.
+  // Once in each iteration, before the log is flushed: runs what I/O threads have received, and
+  // gives slices to the sessions that wait.
   void RunQueued() {
+    if (lending_.has_work()) lending_.Deliver();
     if (!run_queue().empty()) RunSlices();
     run_queue().BeginIteration();
   }
   // At the end of an iteration: sends replies, and runs the commands that have waited.
   void Flush();
-  bool has_work() { return !yielded_.empty() || !active_.empty() || !run_queue().empty(); }
+  bool has_work() {
+    return !yielded_.empty() || !active_.empty() || !run_queue().empty() || lending_.has_work();
+  }
+  void Tick() { lending_.Tick(); }
   void OnSecond();
   // Closes the largest clients until the others fit ClientBudget. If another shard has the largest,
   // it goes first.
@@ -104,15 +108,15 @@ class Clients final : public SessionOwner, public ClientsApi {
     return found != nullptr ? found->SendNow(parts) : 0;
   }
   void RefreshTime() override { loop_.UpdateTime(); }
-  uint64_t ReadNs() override { return base::ReadMonotonicNs(); }
+  uint64_t ReadNs() override { return loop_.ReadNs(); }
 
   ShardLoop& loop_;
   const SessionContext& context_;
   const Events events_;
-  const std::unique_ptr<SocketBatch> batch_;    // Null without io_uring.
-  const std::unique_ptr<SendHelpers> helpers_;  // Null with one thread, and on the other shards.
+  const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
   DrainingSockets draining_{loop_.events()};
   SlotTable<Connection> connections_;
+  Lending lending_;
   uint64_t newest_ = 0;
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;

@@ -3,17 +3,21 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/little_endian.h"
+#include "server/client/user_checks.h"
+
 namespace server {
 
 Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
                        ClientSession::Identity identity, Stream stream,
                        std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled,
-                       DrainingSockets& draining)
+                       DrainingSockets& draining, Lending& lending)
     : loop_(loop),
       batch_(batch),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
       all_throttled_(throttled),
       draining_(draining),
+      lending_(lending),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
 
@@ -25,6 +29,10 @@ void Connection::Start() {
 
 void Connection::OnReceived(std::string_view bytes) {
   loop_.UpdateTime();
+  Receive(bytes);
+}
+
+void Connection::Receive(std::string_view bytes) {
   received_ms_ = loop_.state().time.wall_ms;
   session_.Receive(bytes);
   // Bulk writes can outrun eviction, defragmentation and checkpoints. Small requests go on.
@@ -47,23 +55,100 @@ void Connection::OnEnded(Socket::End end) {
   session_.OnInputEnded();
 }
 
-void Connection::SendThrough(SendHelpers& helpers) {
-  if (!socket_ || session_.status().input_ended() || session_.status().ended()) return;
+bool Connection::IsLendable() const {
+  const SessionStatus& status = session_.status();
+  return socket_ && socket_->MayLend() && loop_.monotonic_ms() >= lendable_ms_ && !postponed_ &&
+         !session_.sending() && !status.ended() && !status.input_ended() && !session_.origin.http &&
+         !session_.is_replica() && IsTrusted(loop_.state(), session_);
+}
+
+void Connection::Lend(BlockPort& port) {
+  std::string loan;
+  base::PutInteger(socket_->Lend(), loan);
+  reading_ = false;
+  port_ = &port;
+  port.Add(session_.address.connection, IoBlock::Kind::kLend, loan);
+}
+
+void Connection::Recall() {
+  if (port_ == nullptr || is_recalled_) return;
+  is_recalled_ = true;
+  port_->Add(session_.address.connection, IoBlock::Kind::kRecall);
+}
+
+// A client that alternates small and large values would otherwise change threads with each.
+void Connection::RecallForAWhile() {
+  constexpr uint64_t kWhileMs = 2000;
+  lendable_ms_ = loop_.monotonic_ms() + kWhileMs;
+  Recall();
+}
+
+// A session that wants no input stays lent as long as its client sends none.
+void Connection::OnLentInput(std::string_view bytes) {
+  loop_.stats().lent_reads.Add();
+  if (throttled_ || !session_.wants_input()) RecallForAWhile();
+  if (!MustPostpone()) return Receive(bytes);
+  postponed_->input += bytes;
+}
+
+void Connection::OnReturned(std::string_view unsent, std::optional<Socket::End> end) {
+  port_ = nullptr;
+  is_recalled_ = false;
+  socket_->TakeBack(unsent);
+  session_.Resume();
+  if (!end) return UpdateReading();
+  if (!MustPostpone()) return OnEnded(*end);
+  postponed_->end = end;
+}
+
+bool Connection::MustPostpone() {
+  if (session_.running() && !postponed_) postponed_ = std::make_unique<Postponed>();
+  return postponed_ != nullptr;
+}
+
+// The input may start another long script, and its end must still come last.
+void Connection::DeliverPostponed() {
+  while (socket_ && !postponed_->input.empty()) OnReceived(std::exchange(postponed_->input, {}));
+  const std::optional<Socket::End> end = std::exchange(postponed_, nullptr)->end;
+  if (socket_ && end) OnEnded(*end);
+}
+
+void Connection::SendThroughPort() {
   const ClientSession::Output output = session_.Take();
-  if (output.bytes.empty() || output.close || output.continues) return;
-  if (!helpers.Send(*socket_, output.bytes)) return;
-  loop_.stats().helped_writes.Add();
+  const size_t bytes_max = std::min(read_bytes(), socket_->piece_bytes());
+  if (output.close) return CloseLentSocket(output.bytes);
+  if (output.bytes.empty() || is_recalled_) return;
+  if (output.bytes.size() > bytes_max || output.continues || session_.is_replica())
+    return RecallForAWhile();
+  if (port_->is_full()) return lending_.AwaitRoom(session_.address.connection);
+  port_->Add(session_.address.connection, IoBlock::Kind::kOutput, output.bytes);
+  loop_.stats().lent_writes.Add();
   session_.OnSent(output.bytes.size());
 }
 
+void Connection::CloseLentSocket(std::string_view last_output) {
+  constexpr size_t kLastBytesMax = 1 << 20;  // One attempt would hardly send more.
+  Recall();
+  lending_.AwaitReturn(
+      session_.address.connection,
+      [socket = std::move(socket_), &draining = draining_, drains = Drains(),
+       last = std::string(last_output.substr(0, kLastBytesMax))](std::string_view unsent) mutable {
+        socket->TakeBack(unsent);
+        if (!last.empty()) (void)socket->TryWrite(last);
+        if (drains) draining.Close(std::move(socket));
+      });
+}
+
 void Connection::SendInBatch() {
-  if (!socket_) return;
+  if (!socket_ || port_ != nullptr) return;
   const ClientSession::Output output = session_.Take();
   if (!output.bytes.empty()) batch_->Send(*socket_, output.bytes);
 }
 
 void Connection::Flush() {
   flush_scheduled_ = false;
+  if (postponed_ && !session_.running() && !session_.status().closed()) [[unlikely]]
+    DeliverPostponed();
   constexpr int kWritesMax = 4;  // Then other clients are served.
   for (int writes = 1; socket_ && Send() && writes < kWritesMax;) ++writes;
   if (!socket_) return;
@@ -82,6 +167,10 @@ void Connection::SendEarly() {
 
 // Returns true if the session and the socket are ready for another piece.
 bool Connection::Send() {
+  if (port_ != nullptr) {
+    SendThroughPort();
+    return false;
+  }
   const ClientSession::Output output = session_.Take();
   const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
   if (sent && *sent > 0) session_.OnSent(*sent);
@@ -98,10 +187,13 @@ bool Connection::Send() {
 
 // A client that is closed for a limit, or in the middle of its output, has lost replies anyway. It
 // may never read, and must learn at once that it is closed.
+bool Connection::Drains() const {
+  return session_.status().reason().kind != CloseReason::Kind::kLimit && !session_.sending();
+}
+
 void Connection::CloseSocket() {
   std::unique_ptr<Socket> socket = std::move(socket_);
-  const bool exceeds_limit = session_.status().reason().kind == CloseReason::Kind::kLimit;
-  if (!exceeds_limit && !session_.sending()) draining_.Close(std::move(socket));
+  if (Drains()) draining_.Close(std::move(socket));
 }
 
 // The socket gets a copy of a few bytes only, because other clients may share the rest.
@@ -128,6 +220,7 @@ void Connection::LimitBuffers(size_t share_bytes) {
   constexpr size_t kTunedShareBytes = 2 << 20;
   share_bytes_ = share_bytes;
   if (!socket_ || session_.origin.http) return;
+  Recall();  // The loan has the old size.
   if (reading_) {
     socket_->StopReading();
     reading_ = false;
@@ -145,13 +238,15 @@ size_t Connection::read_bytes() const {
 }
 
 size_t Connection::SendNow(std::span<const std::string_view> parts) {
-  const size_t sent = socket_ && !session_.sending() ? socket_->TryWriteParts(parts) : 0;
+  if (!socket_ || port_ != nullptr || session_.sending()) return 0;
+  const size_t sent = socket_->TryWriteParts(parts);
   if (sent > 0) session_.CountSent(sent);
   return sent;
 }
 
 void Connection::UpdateReading() {
-  if (!socket_ || (session_.wants_input() && !throttled_) == reading_) return;
+  if (!socket_ || port_ != nullptr || postponed_) return;
+  if ((session_.wants_input() && !throttled_) == reading_) return;
   if (reading_) {
     socket_->StopReading();
     reading_ = false;
@@ -173,8 +268,14 @@ void Connection::OnSecond() {
   UpdateReading();
 }
 
+bool Connection::HasUnsentOutput() {
+  RecallForAWhile();
+  return socket_ && (port_ != nullptr || socket_->HasUnsentOutput());
+}
+
 void Connection::CloseIfSilent(int64_t silent_ms) {
   if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
+  if (port_ != nullptr) return RecallForAWhile();
   // A delayed event loop may not have read the client's last bytes yet.
   if (!socket_->HasUnreadInput() && !socket_->HasQueuedOutput()) session_.CloseAfterReply();
 }

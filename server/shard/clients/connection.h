@@ -4,16 +4,18 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
 #include "server/client/client_session.h"
 #include "server/platform/io/draining_sockets.h"
-#include "server/platform/io/send_helpers.h"
 #include "server/platform/io/socket.h"
 #include "server/platform/io/socket_batch.h"
 #include "server/platform/io/stream.h"
+#include "server/shard/clients/lending.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
@@ -24,15 +26,13 @@ class Connection final : public Socket::User {
   // reading for lack of memory adds its number to `throttled`.
   Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
              ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls,
-             std::deque<uint64_t>& throttled, DrainingSockets& draining);
+             std::deque<uint64_t>& throttled, DrainingSockets& draining, Lending& lending);
 
   ClientSession& session() { return session_; }
 
   void Start();
   // Returns false if a Flush is scheduled already.
   bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
-  // Gives the session's output to the helpers, if it is short and they have time.
-  void SendThrough(SendHelpers& helpers);
   // Adds the session's output to the batch. No command may run until the batch has been sent.
   void SendInBatch();
   // Sends the session's output and lets it continue. Closes the socket if the session is closed.
@@ -50,10 +50,38 @@ class Connection final : public Socket::User {
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
-  bool HasUnsentOutput() { return socket_ && socket_->HasUnsentOutput(); }
+  bool HasUnsentOutput();
+
+  // For Lending.
+  void Prefetch() const {
+    for (size_t at = 0; at < sizeof *this; at += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(this) + at, /*rw=*/1);
+  }
+  // Returns whether it is the first call in that period.
+  bool NoteActivity(uint64_t period) { return std::exchange(active_period_, period) != period; }
+  bool MayLend() const { return port_ == nullptr && IsLendable(); }
+  void Lend(BlockPort& port);
+  const BlockPort* port() const { return port_; }  // Null unless it is lent.
+  void Recall();                                   // Its output waits until OnReturned.
+  void RecallForAWhile();
+  void OnLentInput(std::string_view bytes);
+  void OnReturned(std::string_view unsent, std::optional<Socket::End> end);
 
  private:
+  // What an I/O thread has passed on while the session was running a long script.
+  struct Postponed {
+    std::string input;
+    std::optional<Socket::End> end;
+  };
+
   void OnReceived(std::string_view bytes) override;
+  void Receive(std::string_view bytes);
+  bool IsLendable() const;
+  bool MustPostpone();
+  void DeliverPostponed();
+  void SendThroughPort();
+  void CloseLentSocket(std::string_view last_output);
+  bool Drains() const;
   void OnEnded(Socket::End end) override;
   void OnBatchSent(size_t size) override { session_.OnSent(size); }
   bool Send();
@@ -67,8 +95,14 @@ class Connection final : public Socket::User {
   std::unique_ptr<Socket> socket_;  // Null once closed.
   std::deque<uint64_t>& all_throttled_;
   DrainingSockets& draining_;
+  Lending& lending_;
+  BlockPort* port_ = nullptr;
+  std::unique_ptr<Postponed> postponed_;
+  uint64_t lendable_ms_ = 0;  // It is not lent before.
+  uint64_t active_period_ = 0;
   int64_t received_ms_;
   size_t share_bytes_ = 0;
+  bool is_recalled_ = false;
   bool throttled_ = false;
   bool reading_ = false;
   bool flush_scheduled_ = false;

@@ -30,6 +30,7 @@ class SlotTable {
     return *slots_[slot].item;
   }
 
+  static size_t SlotOf(uint64_t number) { return number & ((uint64_t{1} << kSlotBits) - 1); }
   T* Find(uint64_t number) const {
     const size_t slot = SlotOf(number);
     return slot < slots_.size() && slots_[slot].number == number ? slots_[slot].item.get()
@@ -67,7 +68,6 @@ class SlotTable {
   };
   // Allows a million items at a time. The upper bits of a number are a generation.
   static constexpr int kSlotBits = 20;
-  static size_t SlotOf(uint64_t number) { return number & ((uint64_t{1} << kSlotBits) - 1); }
 
   std::vector<Slot> slots_;
   std::vector<size_t> free_;

@@ -208,7 +208,7 @@ class Chart(unittest.TestCase):
                          [{"name": "data", "emptyDir": {"sizeLimit": "10Gi"}}])
 
     def test_threads_are_automatic_unless_they_are_set(self) -> None:
-        for given, expected in ({}, "auto"), ({"threads": 3}, "3"), ({"io-threads": 3}, None):
+        for given, expected in ({}, "auto"), ({"threads": 3}, "3"), ({"io-threads": 3}, "auto"):
             self.assertEqual(rules.Manifests(helm.template({"settings": given})).settings().get("threads"), expected)
 
     def test_the_service_prefers_the_zone_of_the_client_where_kubernetes_can(self) -> None:

@@ -126,6 +126,8 @@ void DrawLimits(Random& random, Plan& plan) {
   if (plan.Has("volleys") && !plan.logged) plan.settings["wal-memory-size"] = "256kb";
   if (plan.seed % 5 == 0) limits.uncommitted_bytes = 200 + plan.seed % 4000;
   limits.proves_small_reads = plan.seed % 3 != 0;
+  limits.lends_at_random = plan.Has("lending");
+  if (plan.Has("lending")) plan.settings["io-threads"] = "3";
   limits.asks_for_small_replies = plan.seed % 7 < 3;
   // It is never reached, but a follower then drops its keys before it loads a snapshot.
   if (plan.seed % 2 == 1) plan.settings["maxmemory-process"] = "85%";

@@ -29,6 +29,7 @@ inline constexpr std::array kTraits = {
     Trait{"planned", 15},    // Nothing fails. An operator restarts one node after another.
     Trait{"rolling", 15},    // One node after another fails, each when all replicas have returned.
     Trait{"volleys", 12},    // Like rolling, but two or three nodes fail in close succession.
+    Trait{"lending", 40},    // Connections move between the event loop and I/O threads.
 };
 
 // What the caller fixes. The seed determines the rest.

@@ -206,6 +206,12 @@ void NodeMachine::Adjust(server::ReplyRoom& room) {
   if (stage_.plan.limits.asks_for_small_replies && ++reply_rooms_ % 3 == 0) room.bytes = 1;
 }
 
+void NodeMachine::AdjustIoThreads(size_t& count, size_t most) {
+  if (!stage_.plan.limits.lends_at_random || most == 0) return;
+  if (world().random.Percent(20)) io_threads_ = world().random.Below(most + 1);
+  count = io_threads_;
+}
+
 void NodeMachine::OnRegistry(const server::Registry& registry) {
   const Uncounted uncounted;
   registry_ = registry;

@@ -91,6 +91,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   void Adjust(server::WorkspaceOptions& options) override;
   void Adjust(server::ReplicaUse& use) override;
   void Adjust(server::ReplyRoom& room) override;
+  void AdjustIoThreads(size_t& count, size_t most) override;
   void OnRegistry(const server::Registry& registry) override;
   void OnStarted(server::Shard& shard) override;
   void OnStopped(server::Shard& shard) override;
@@ -110,6 +111,7 @@ class NodeMachine final : public Machine, private server::Instruments {
   bool has_joined_ = false;
   std::optional<server::Registry> registry_;
   uint64_t reply_rooms_ = 0;
+  size_t io_threads_ = 0;
   std::map<uint32_t, WatchedReplica> replicas_;
   std::vector<server::Shard*> shards_;
   uint64_t errors_at_start_ = 0;  // Of the disk.

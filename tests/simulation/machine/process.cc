@@ -38,6 +38,7 @@ void Process::Close(int number) {
   const auto entry = descriptors_.extract(number);
   assert(!entry.empty() && "a descriptor is closed twice");
   entry.mapped()->on_ready = nullptr;
+  entry.mapped()->on_polled = nullptr;
   entry.mapped()->Close();
 }
 

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <climits>
 
+#include "tests/simulation/machine/tcp_socket.h"
+
 namespace sim {
 namespace {
 
@@ -19,6 +21,7 @@ struct UvPoll final : UvHandle {
   using UvHandle::UvHandle;
 
   Descriptor* descriptor = nullptr;
+  bool is_active = false;
 };
 
 }  // namespace
@@ -41,6 +44,7 @@ void UvLoop::Iterate(bool may_wait) {
     if (!handle->is_closing) handle->on_event();
   }
   dispatched_.clear();
+  if (check != nullptr) check->on_event();
 
   const std::vector<UvHandle*> closed = std::exchange(closing, {});
   RunPending();  // A handle's requests end before it does.
@@ -175,6 +179,19 @@ int uv_prepare_start(uv_prepare_t* prepare, uv_prepare_cb cb) {
   return 0;
 }
 
+int uv_check_init(uv_loop_t* loop, uv_check_t* check) {
+  auto* own = new UvHandle(loop, check, UV_CHECK);
+  own->stop = [own] { own->loop.check = nullptr; };
+  return 0;
+}
+
+int uv_check_start(uv_check_t* check, uv_check_cb cb) {
+  UvHandle& own = UvHandle::Of(check);
+  own.on_event = [check, cb] { cb(check); };
+  own.loop.check = &own;
+  return 0;
+}
+
 int uv_idle_init(uv_loop_t* loop, uv_idle_t* idle) {
   (new UvHandle(loop, idle, UV_IDLE))->stop = [idle] { uv_idle_stop(idle); };
   return 0;
@@ -219,13 +236,26 @@ int uv_signal_start(uv_signal_t* handle, uv_signal_cb signal_cb, int signum) {
 int uv_poll_init(uv_loop_t* loop, uv_poll_t* handle, int fd) {
   auto* own = new sim::UvPoll(loop, handle, UV_POLL);
   own->descriptor = &Process::current()->Get<sim::Descriptor>(fd);
-  own->stop = [own] { own->descriptor->on_ready = nullptr; };
+  own->stop = [handle] { uv_poll_stop(handle); };
   return 0;
 }
 
 int uv_poll_start(uv_poll_t* handle, int /*events*/, uv_poll_cb cb) {
   auto& own = UvHandle::Of<sim::UvPoll>(handle);
-  own.on_event = [handle, cb] { cb(handle, 0, UV_READABLE); };
-  own.descriptor->on_ready = [&own] { own.MarkReady(); };
+  const auto* socket = dynamic_cast<const sim::TcpSocket*>(own.descriptor);
+  const auto has_input = [&own, socket] { return own.is_active && socket && socket->readable(); };
+  own.is_active = true;
+  own.on_event = [&own, handle, cb, has_input] {
+    if (own.is_active) cb(handle, 0, UV_READABLE);
+    if (has_input()) own.MarkReady();
+  };
+  own.descriptor->on_polled = [&own] { own.MarkReady(); };
+  if (has_input()) own.MarkReady();
+  return 0;
+}
+
+int uv_poll_stop(uv_poll_t* poll) {
+  auto& own = UvHandle::Of<sim::UvPoll>(poll);
+  if (std::exchange(own.is_active, false)) own.descriptor->on_polled = nullptr;
   return 0;
 }

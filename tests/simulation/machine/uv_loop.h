@@ -33,6 +33,7 @@ class UvLoop final : public Descriptor {
   bool stopped = false;
   bool idling = false;
   UvHandle* prepare = nullptr;
+  UvHandle* check = nullptr;
   std::map<TimerKey, UvHandle*> timers;
   uint64_t timers_started = 0;
   std::vector<UvHandle*> ready;

@@ -31,6 +31,7 @@ struct Limits {
   uint64_t slot_slice_bytes = kNone;
   uint64_t small_value_bytes = kNone;   // A transaction fetches larger values in pieces.
   bool proves_small_reads = false;      // Followers repeat reads of any size.
+  bool lends_at_random = false;         // The number of I/O threads changes at any load.
   bool asks_for_small_replies = false;  // Every third ReplyRoom is too small.
 };
 

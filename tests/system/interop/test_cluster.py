@@ -68,7 +68,7 @@ class Cluster(Case):
     def test_nodes_import_nothing_and_save_all_their_partitions(self) -> None:
         redis = self.redis()
         redis.run("SET foreign 1", "SAVE")
-        nodes = self.start("partitions 6", "io-threads 2", "maxmemory-policy allkeys-lru",
+        nodes = self.start("partitions 6", "threads 2", "maxmemory-policy allkeys-lru",
                            file=(redis.path / "dump.rdb").read_bytes())
         self.refused("cluster", nodes[0], replicaof(redis))
         counting = Counting(nodes)
@@ -90,7 +90,7 @@ class Cluster(Case):
         self.assertEqual([b"loomcache-slots" in file.read_bytes() for file in files], [True] * 3)
 
     def test_one_replica_per_node_has_each_key_once(self) -> None:
-        nodes = self.start("partitions 6", "io-threads 2")
+        nodes = self.start("partitions 6", "threads 2")
         counting = Counting(nodes)
         with samples.repeating(counting.step):
             replicas = [self.redis(replicaof(node)) for node in nodes]

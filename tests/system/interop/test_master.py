@@ -71,7 +71,7 @@ class Master(Case):
         self.assertEqual(self.replica.call("HMGET", "g", *"abcd"), [b"2", b"1.5", b"1", b"2"])
 
     def test_subscribers_of_a_replica_get_all_messages_in_order(self) -> None:
-        for settings in (["appendfsync always"], ["appendonly no", "io-threads 2"]):
+        for settings in (["appendfsync always"], ["appendonly no", "threads 2"]):
             self.start(*settings)
             for subscribe, publish in (("SUBSCRIBE", "PUBLISH"), ("SSUBSCRIBE", "SPUBLISH")):
                 subscriber = self.connect(self.replica)
@@ -105,13 +105,13 @@ class Master(Case):
             self.assertEqual(ours.call("DBSIZE"), keys)
 
     def test_two_threads(self) -> None:
-        self.serve("io-threads 2")
+        self.serve("threads 2")
 
     def test_without_persistence(self) -> None:
         self.serve("appendonly no", 'save ""')
 
     def test_replicas_attach_under_writes(self) -> None:
-        ours = self.loomcache("io-threads 2")
+        ours = self.loomcache("threads 2")
         samples.write_bulk(ours, 4, keys=64)
         ledger = Ledger(self.connect(ours))
         with samples.repeating(ledger.step):
@@ -187,7 +187,7 @@ class Master(Case):
         self.wait_equal(self.ours, self.replica)
 
     def test_wait_counts_replicas_that_have_the_write(self) -> None:
-        self.start("io-threads 2")
+        self.start("threads 2")
         self.wait_equal(self.ours, self.redis(replicaof(self.ours)))
         for n in range(1, 5):
             self.assertEqual(self.ours.run("INCR a", "WAIT 2 0"), [n, 2])
@@ -211,7 +211,7 @@ class Master(Case):
         self.eventually(lambda: ours.call("SET", "a", 1), "OK")
 
     def test_client_list_and_kill(self) -> None:
-        self.start("io-threads 2")
+        self.start("threads 2")
         self.assertRegex(self.ours.call("CLIENT", "LIST", "TYPE", "replica"), rb"^id=.* flags=S .*\n$")
         self.assertNotIn(b"flags=S", self.ours.call("CLIENT", "LIST", "TYPE", "normal"))
         self.assertEqual(self.ours.run("CLIENT KILL TYPE normal", "CLIENT KILL TYPE replica", "INCR a")[1], 1)

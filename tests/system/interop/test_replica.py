@@ -35,7 +35,7 @@ class Replica(Case):
                     self.follow(self.redis(f"repl-diskless-sync {diskless}", peer=peer), self.loomcache())
 
     def test_two_threads(self) -> None:
-        self.follow(self.redis(), self.loomcache("io-threads 2"))
+        self.follow(self.redis(), self.loomcache("threads 2"))
 
     def test_without_persistence(self) -> None:
         self.follow(self.redis(), self.loomcache("appendonly no", 'save ""'))
@@ -88,7 +88,7 @@ class Replica(Case):
         self.assertEqual(distrustful.call("DBSIZE"), 0)
 
     def test_writes_are_refused_as_by_a_redis_replica(self) -> None:
-        master, ours = self.pair("io-threads 2")
+        master, ours = self.pair("threads 2")
         theirs = self.redis(replicaof(master))
         self.wait_equal(master, theirs)
         commands = [line.split() for line in (
@@ -168,7 +168,7 @@ class Replica(Case):
         self.wait_equal(master, ours)
 
     def test_functions(self) -> None:
-        master, ours = self.pair("io-threads 2")
+        master, ours = self.pair("threads 2")
         payload = master.call("FUNCTION", "DUMP")
         master.run(samples.load_library("second"), "FCALL second_incr 1 a", "FUNCTION DELETE first")
         self.wait_equal(master, ours)
@@ -181,7 +181,7 @@ class Replica(Case):
         self.wait_equal(master, ours)
 
     def test_subscribers_get_the_masters_messages(self) -> None:
-        master, ours = self.pair("io-threads 2")
+        master, ours = self.pair("threads 2")
         for subscribe, publish in (("SUBSCRIBE", "PUBLISH"), ("SSUBSCRIBE", "SPUBLISH")):
             subscriber = self.connect(ours)
             subscriber.call(subscribe, "news")

@@ -93,7 +93,7 @@ class ReplicaFaults(Case):
         self.caught_up(2, 1)
 
     def test_restarts_under_writes_resume_partially(self) -> None:
-        for setting in ("appendfsync always", "io-threads 2", "appendonly no"):
+        for setting in ("appendfsync always", "threads 2", "appendonly no"):
             with self.subTest(setting):
                 self.start(setting)
                 ledger = Ledger(self.connect(self.master))

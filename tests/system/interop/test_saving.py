@@ -35,7 +35,7 @@ class Saving(Case):
                 self.assert_data(self.redis_with(ours.path / "dump.rdb", peer), ours.data())
 
     def test_every_file_is_complete(self) -> None:
-        for settings in (["appendonly no", 'save ""'], ["io-threads 2", "rdbcompression no"]):
+        for settings in (["appendonly no", 'save ""'], ["threads 2", "rdbcompression no"]):
             with self.subTest(settings):
                 ours = self.loomcache("dbfilename backup.rdb", *settings)
                 for write in (flush, samples.fill, samples.change, flush):

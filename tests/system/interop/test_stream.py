@@ -30,7 +30,7 @@ class Stream(Case):
         return client, reply
 
     def test_redis_cli_rdb(self) -> None:
-        for settings in (["appendonly yes"], ["appendonly no", 'save ""', "io-threads 2"]):
+        for settings in (["appendonly yes"], ["appendonly no", 'save ""', "threads 2"]):
             ours = self.loomcache(*settings)
             for write in (samples.fill, samples.change):
                 write(ours)

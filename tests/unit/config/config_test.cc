@@ -129,7 +129,8 @@ TEST_CASE("config: files that were written for Redis are taken") {
       "maxmemory-clients 5%\nshutdown-on-sigterm NoSave now\n");
   const Config config = Loaded({.arguments = {file}});
   CHECK(GetOne(config, "oom-score-adj-values") == "0 200 800");
-  CHECK(GetOne(config, "threads") == "4");
+  CHECK(GetOne(config, "io-threads") == "4");
+  CHECK(GetOne(config, "threads") == "1");
   CHECK(GetOne(config, "maxmemory-clients") == "5%");
   CHECK(GetOne(config, "shutdown-on-sigterm") == "nosave now");
   REQUIRE(config.settings().renamed_commands.size() == 2);
@@ -493,6 +494,16 @@ TEST_CASE("config: threads auto follows the cores in a cluster, and REWRITE keep
   const std::string file = directory.Write("a.conf", "threads 2\n");
   REQUIRE(Loaded({.arguments = {file, "--threads", "auto"}}).Rewrite().has_value());
   CHECK(directory.Read("a.conf") == "threads auto\n");
+}
+
+TEST_CASE("config: io-threads auto leaves one core, and is at least threads") {
+  const auto io_threads = [](int64_t cores, const char* threads) {
+    return GetOne(Loaded({.arguments = {"--threads", threads}, .cores = cores}), "io-threads");
+  };
+  CHECK(io_threads(1, "1") == "1");
+  CHECK(io_threads(4, "1") == "3");
+  CHECK(io_threads(64, "1") == "9");
+  CHECK(io_threads(2, "2") == "2");
 }
 
 TEST_CASE("config: availability-zone is node-zone, also on a single server") {

@@ -151,7 +151,7 @@ TEST_CASE("foreign files: values that Redis takes and this server does not have 
   CHECK(ValueOf(config, "proto-max-bulk-len") == "2147483647");
   CHECK(ValueOf(config, "tls-protocols") == "TLSv1.2");
   CHECK(ValueOf(config, "notify-keyspace-events") == "AKE");
-  CHECK(ValueOf(config, "threads") == "128");
+  CHECK(ValueOf(config, "io-threads") == "128");
   const std::string warnings = AllWarnings(config);
   CHECK(std::ranges::count(warnings, '\n') == 5);
   CHECK(warnings.find("'databases 5000' is taken as '1024': more is not supported") !=

@@ -27,9 +27,10 @@ TEST_CASE("information: --version and --help are answered") {
 
 TEST_CASE("information: --help lists the settings, and describes one by any of its names") {
   CHECK(Printed({"--help", "settings"}).find("\nmaxmemory  ") != std::string::npos);
-  CHECK(Printed({"--help", "IO-THREADS"})
-            .ends_with("Values: 1 to 128, auto\n  Default: 1\n  Also called: io-threads\n  CONFIG "
-                       "SET: no\n"));
+  CHECK(Printed({"--help", "BIO-CPULIST"})
+            .ends_with("  Also called: bio-cpulist\n  CONFIG SET: no\n"));
+  CHECK(Printed({"--help", "threads"})
+            .ends_with("Values: 1 to 128, auto\n  Default: 1\n  CONFIG SET: no\n"));
   CHECK(Printed({"--help", "--sentinel"}).starts_with("sentinel\n  Refused: "));
   CHECK(Printed({"--help", "prot"}).starts_with("error: "));
 }

@@ -21,7 +21,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[4]
 SLOWDOWN = 3  # Multiplies each test's time limit.
 SETTINGS: dict[str, dict[str, object]] = {
-    "thread": {"threads": 2},
+    "thread": {"threads": 2, "io-threads-always-active": "yes"},
     "address": {"activedefrag": "yes", "active-defrag-ignore-bytes": 0, "active-defrag-threshold-lower": 0,
                 "active-defrag-cycle-min": 5},
 }
