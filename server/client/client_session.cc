@@ -205,7 +205,7 @@ void ClientSession::CountSent(size_t size) {
 
 void ClientSession::Continue() {
   if (timer_.IsAnswered(replies_.queue()))
-    timer_.Record(context_.owner.ReadNs(), info.commands, context_.stats.reply_times());
+    timer_.Record(context_.state.monotonic_ns, info.commands, context_.stats.reply_times());
   ContinueSequencer();
   if (status_.ended()) {
     pipeline_.DropInput();

@@ -43,7 +43,10 @@ class Pipeline {
   void ReleaseAnswered() {
     if (memory_.keeps_any()) memory_.Release(replies_.queue().marks_released());
   }
-  void OnSecond() { memory_.OnSecond(); }
+  void OnSecond() {
+    memory_.OnSecond();
+    if (upload_) upload_->OnSecond();
+  }
 
   // Empty unless the input after the last command is malformed.
   const std::string& protocol_error() const { return parser_.error(); }

@@ -130,7 +130,7 @@ void Upload::Check() {
 }
 
 // A node's uploads take turns. Side by side, their parts could displace all keys before any is
-// whole. One that pauses lets the next begin.
+// whole. A sender that pauses lets the next begin.
 bool Upload::TakeTurn() {
   constexpr uint64_t kPauseMsMax = 2000;
   const uint64_t now_ms = context_.state.time.monotonic_ms;
@@ -140,6 +140,11 @@ bool Upload::TakeTurn() {
   if (shared_ms.compare_exchange_strong(before_ms, now_ms + kPauseMsMax))
     turn_ends_ms_ = now_ms + kPauseMsMax;
   return turn_ends_ms_ != 0;
+}
+
+// A wait for memory or for the leader is no pause.
+void Upload::OnSecond() {
+  if (turn_ends_ms_ != 0 && !is_answered_ && status_.held()) TakeTurn();
 }
 
 void Upload::AwaitTurn() {

@@ -29,6 +29,8 @@ class Upload {
   // `feed` gives the parser the next part of `later_bytes`, and returns false if there is none.
   bool Continue(size_t later_bytes, base::FunctionRef<bool()> feed);
 
+  void OnSecond();
+
   bool reads_string() const;
   bool has_arrived() const { return has_arrived_; }  // The whole request.
   bool is_answered() const { return is_answered_; }

@@ -44,7 +44,7 @@ void BlockPort::Flush() {
 }
 
 void BlockPort::Release(std::unique_ptr<IoBlock> block) {
-  constexpr size_t kSpareMax = 8;
+  constexpr size_t kSpareMax = 4;
   const size_t charge = ChargeOf(*block);
   const size_t before = other_.unreleased_bytes_.fetch_sub(charge);
   if (spare_.size() < kSpareMax) {

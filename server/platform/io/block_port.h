@@ -36,7 +36,7 @@ struct IoBlock final : Mailbox::Message {
     uint32_t size = 0;
     uint32_t hints_end = 0;  // The hints before it are those of this part and of earlier ones.
     Kind kind = Kind::kInput;
-    std::optional<Socket::End> end = {};  // With kReturned, if the input has ended.
+    std::optional<Socket::End> end = {};  // With kStopped, if the input has ended.
   };
 
   void Deliver(std::unique_ptr<Message> self) override;

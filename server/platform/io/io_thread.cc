@@ -70,7 +70,7 @@ void IoThread::Adopt(uint64_t connection, const Socket::Loan& loan) {
 void IoThread::Return(Lent& socket) {
   const uint64_t connection = socket.connection;
   socket.poll.reset();
-  port_.Add(connection, IoBlock::Kind::kReturned, socket.unsent, socket.end);
+  port_.Add(connection, IoBlock::Kind::kReturned, socket.unsent);
   sockets_.erase(connection);
 }
 
@@ -91,8 +91,7 @@ void IoThread::OnReadable(Lent& socket) {
   const std::span<char> buffer = loop_.read_buffer().first(socket.loan.read_bytes);
   const ssize_t size = recv(socket.loan.descriptor, buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (size < 0 && (errno == EAGAIN || errno == EINTR)) return;
-  if (size < 0) socket.end = Socket::End::kBroken;
-  if (size <= 0) return Stop(socket);
+  if (size <= 0) return Stop(socket, size == 0 ? Socket::End::kEndOfInput : Socket::End::kBroken);
   const std::string_view bytes(buffer.data(), static_cast<size_t>(size));
   socket.unanswered_bytes += bytes.size();
   if (socket.loan.session != nullptr) return Decrypt(socket, bytes);
@@ -108,11 +107,10 @@ void IoThread::Decrypt(Lent& socket, std::string_view bytes) {
   TlsSession::Outcome outcome = kBytes;
   while ((outcome = session.Decrypt(plain.data(), plain.size(), size)) == kBytes)
     Pass(socket, {plain.data(), size});
-  Write(socket, session.TakeOutput());  // An alert, or the answer to a change of keys.
-  if (outcome == kNeedMore) return;
   if (outcome == kFailed) logging::Debug("TLS: {}", session.error());
-  socket.end = outcome == kClosed ? Socket::End::kEndOfInput : Socket::End::kBroken;
-  Stop(socket);
+  if (outcome != kNeedMore)
+    Stop(socket, outcome == kClosed ? Socket::End::kEndOfInput : Socket::End::kBroken);
+  Write(socket, session.TakeOutput());  // An alert, or the answer to a change of keys.
 }
 
 void IoThread::Pass(Lent& socket, std::string_view input) {
@@ -125,8 +123,7 @@ void IoThread::Send(Lent& socket, std::string_view output) {
   TlsSession* const session = socket.loan.session;
   if (session == nullptr) return Write(socket, output);
   if (session->Encrypt(output)) return Write(socket, session->TakeOutput());
-  socket.end = Socket::End::kBroken;
-  Stop(socket);
+  Stop(socket, Socket::End::kBroken);
 }
 
 // After an error the bytes stay too, and the lender finds it when it writes them.
@@ -140,10 +137,10 @@ void IoThread::Write(Lent& socket, std::string_view bytes) {
   Stop(socket);
 }
 
-void IoThread::Stop(Lent& socket) {
+void IoThread::Stop(Lent& socket, std::optional<Socket::End> end) {
   if (!socket.poll) return;
   socket.poll.reset();
-  port_.Add(socket.connection, IoBlock::Kind::kStopped);
+  port_.Add(socket.connection, IoBlock::Kind::kStopped, {}, end);
 }
 
 }  // namespace server

@@ -40,7 +40,6 @@ class IoThread {
     Handle<uv_poll_t> poll = nullptr;  // Null once it is stopped.
     size_t unanswered_bytes = 0;       // Input since the last output.
     std::string unsent = {};
-    std::optional<Socket::End> end = {};
   };
 
   void OnBlock(std::unique_ptr<IoBlock> block);
@@ -52,7 +51,7 @@ class IoThread {
   void Pass(Lent& socket, std::string_view input);
   void Send(Lent& socket, std::string_view output);
   void Write(Lent& socket, std::string_view bytes);
-  void Stop(Lent& socket);
+  void Stop(Lent& socket, std::optional<Socket::End> end = {});
 
   const Hint hint_;
   EventLoop loop_;

@@ -68,7 +68,8 @@ class Socket {
   }
   // Whether it reads, and has nothing to finish.
   bool MayLend() const;
-  // Stops reading. Until TakeBack, the socket must be neither used nor destroyed.
+  // Stops reading. Until TakeBack, only the socket's limits may be set, and it must not be
+  // destroyed.
   Loan Lend();
   void TakeBack(std::string_view unsent);              // As these bytes go on the wire.
   size_t piece_bytes() const { return piece_bytes_; }  // The most that one write may take.

@@ -155,6 +155,10 @@ void Clients::Flush() {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
   }
+  if (!active_.empty()) {  // For the times of the replies.
+    loop_.ReadNs();
+    loop_.CatchUpTime();
+  }
   if (batch_ && active_.size() > 1) {
     for (const uint64_t number : active_) {
       if (Connection* connection = connections_.Find(number)) connection->SendInBatch();
@@ -269,7 +273,7 @@ void Clients::ReleaseThrottled() {
 
 void Clients::ServeNow() {
   busy_buffer_.resize(loop_.events().read_buffer().size());
-  lending_.Deliver();
+  lending_.Deliver(run_queue());
   connections_.ForEach([this](Connection& connection) { connection.ServeNow(busy_buffer_); });
   lending_.Flush();
 }
@@ -347,6 +351,7 @@ bool Clients::EndSessions() {
     if (session.is_replica()) return;  // It has yet to get the last writes.
     session.CloseAfterReply();
     if (session.key_wait) session.key_wait->Stop(KeyWait::End::kTimeout);  // WAIT may never end.
+    connection.RecallForAWhile();
     answered = answered && !session.status().withdrawing() && !session.owes_replies() &&
                !connection.HasUnsentOutput();
   });

@@ -37,7 +37,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   // Once in each iteration, before the log is flushed: runs what I/O threads have received, and
   // gives slices to the sessions that wait.
   void RunQueued() {
-    if (lending_.has_work()) lending_.Deliver();
+    if (lending_.has_work()) lending_.Deliver(run_queue());
     if (!run_queue().empty()) RunSlices();
     run_queue().BeginIteration();
   }
@@ -121,7 +121,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;
-  std::deque<uint64_t> throttled_;         // See Connection::OnReceived.
+  std::deque<uint64_t> throttled_;         // See Connection::Receive.
   std::vector<char> busy_buffer_;          // The loop's read buffer holds the script's arguments.
   size_t socket_share_bytes_ = 0;          // See Connection::LimitBuffers.
   std::optional<uint64_t> over_since_ms_;  // See MemoryPressure, also for the next.

@@ -1,6 +1,7 @@
 #include "server/shard/clients/connection.h"
 
 #include <algorithm>
+#include <cassert>
 #include <optional>
 
 #include "base/little_endian.h"
@@ -55,11 +56,19 @@ void Connection::OnEnded(Socket::End end) {
   session_.OnInputEnded();
 }
 
+// A blocked client's disconnect must be noticed before the next push, or that element is lost.
+// Messages must be able to leave in the middle of a command; see SendEarly.
+bool Connection::IsOrdinary() const {
+  const bool gets_messages =
+      session_.subscriptions.any() || session_.modes.monitors || session_.tracking.tracker;
+  return !session_.status().Has(Hold::kBlocked) && !gets_messages && !session_.is_replica();
+}
+
 bool Connection::IsLendable() const {
   const SessionStatus& status = session_.status();
   return socket_ && socket_->MayLend() && loop_.monotonic_ms() >= lendable_ms_ && !postponed_ &&
          !session_.sending() && !status.ended() && !status.input_ended() && !session_.origin.http &&
-         !session_.is_replica() && IsTrusted(loop_.state(), session_);
+         IsOrdinary() && IsTrusted(loop_.state(), session_);
 }
 
 void Connection::Lend(BlockPort& port) {
@@ -91,14 +100,20 @@ void Connection::OnLentInput(std::string_view bytes) {
   postponed_->input += bytes;
 }
 
-void Connection::OnReturned(std::string_view unsent, std::optional<Socket::End> end) {
+void Connection::OnStopped(std::optional<Socket::End> end) {
+  RecallForAWhile();
+  if (!end) return;
+  if (!MustPostpone()) return OnEnded(*end);
+  postponed_->end = end;
+}
+
+void Connection::OnReturned(std::string_view unsent) {
+  assert(is_recalled_);
   port_ = nullptr;
   is_recalled_ = false;
   socket_->TakeBack(unsent);
   session_.Resume();
-  if (!end) return UpdateReading();
-  if (!MustPostpone()) return OnEnded(*end);
-  postponed_->end = end;
+  UpdateReading();
 }
 
 bool Connection::MustPostpone() {
@@ -117,9 +132,10 @@ void Connection::SendThroughPort() {
   const ClientSession::Output output = session_.Take();
   const size_t bytes_max = std::min(read_bytes(), socket_->piece_bytes());
   if (output.close) return CloseLentSocket(output.bytes);
-  if (output.bytes.empty() || is_recalled_) return;
-  if (output.bytes.size() > bytes_max || output.continues || session_.is_replica())
+  if (is_recalled_) return;
+  if (output.bytes.size() > bytes_max || output.continues || !IsOrdinary())
     return RecallForAWhile();
+  if (output.bytes.empty()) return;
   if (port_->is_full()) return lending_.AwaitRoom(session_.address.connection);
   port_->Add(session_.address.connection, IoBlock::Kind::kOutput, output.bytes);
   loop_.stats().lent_writes.Add();
@@ -129,6 +145,7 @@ void Connection::SendThroughPort() {
 void Connection::CloseLentSocket(std::string_view last_output) {
   constexpr size_t kLastBytesMax = 1 << 20;  // One attempt would hardly send more.
   Recall();
+  port_->Flush();  // The iteration may have flushed already.
   lending_.AwaitReturn(
       session_.address.connection,
       [socket = std::move(socket_), &draining = draining_, drains = Drains(),
@@ -266,11 +283,6 @@ void Connection::ServeNow(std::span<char> buffer) {
 void Connection::OnSecond() {
   session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
   UpdateReading();
-}
-
-bool Connection::HasUnsentOutput() {
-  RecallForAWhile();
-  return socket_ && (port_ != nullptr || socket_->HasUnsentOutput());
 }
 
 void Connection::CloseIfSilent(int64_t silent_ms) {

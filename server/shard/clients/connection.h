@@ -50,7 +50,10 @@ class Connection final : public Socket::User {
   // For a shutdown. The outcome of a command that meets a closed connection is unknown, so a client
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
-  bool HasUnsentOutput();
+  // A lent connection may have some.
+  bool HasUnsentOutput() const {
+    return socket_ && (port_ != nullptr || socket_->HasUnsentOutput());
+  }
 
   // For Lending.
   void Prefetch() const {
@@ -65,7 +68,8 @@ class Connection final : public Socket::User {
   void Recall();                                   // Its output waits until OnReturned.
   void RecallForAWhile();
   void OnLentInput(std::string_view bytes);
-  void OnReturned(std::string_view unsent, std::optional<Socket::End> end);
+  void OnStopped(std::optional<Socket::End> end);
+  void OnReturned(std::string_view unsent);
 
  private:
   // What an I/O thread has passed on while the session was running a long script.
@@ -76,6 +80,7 @@ class Connection final : public Socket::User {
 
   void OnReceived(std::string_view bytes) override;
   void Receive(std::string_view bytes);
+  bool IsOrdinary() const;
   bool IsLendable() const;
   bool MustPostpone();
   void DeliverPostponed();

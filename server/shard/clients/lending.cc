@@ -1,6 +1,7 @@
 #include "server/shard/clients/lending.h"
 
 #include <algorithm>
+#include <cassert>
 
 #include "server/shard/clients/connection.h"
 
@@ -15,11 +16,21 @@ Lending::Lending(ShardLoop& loop, HostTable& hosts, SlotTable<Connection>& conne
     threads_.emplace_back(loop.mailbox(), receive, std::bind_front(&KeyHints::Guess, &hints_));
 }
 
-void Lending::Deliver() {
+void Lending::Deliver(const RunQueue& queue) {
   DeliverRest();
   if (arrived_.empty()) return;
   loop_.UpdateTime();
-  while (!arrived_.empty()) {
+  // Their replies go before those of the new commands.
+  for (const uint64_t number : std::exchange(awaiting_room_, {})) {
+    if (Connection* connection = connections_.Find(number)) connection->session().Resume();
+  }
+  // A block waits for the next iteration more cheaply than its sessions would in the queue. But
+  // they must join a queue that exists, and a long script must not hold them up.
+  const auto is_late = [&] {
+    return queue.empty() && queue.free_ns() < RunQueue::kIterationNs / 2;
+  };
+  for (bool is_first = true; !arrived_.empty(); is_first = false) {
+    if (!is_first && is_late() && !loop_.state().busy_with) break;
     std::unique_ptr<IoBlock> block = std::move(arrived_.front());
     arrived_.pop_front();
     block_ = block.get();
@@ -28,9 +39,6 @@ void Lending::Deliver() {
     DeliverRest();
     BlockPort& port = *block->receiver;
     port.Release(std::move(block));
-  }
-  for (const uint64_t number : std::exchange(awaiting_room_, {})) {
-    if (Connection* connection = connections_.Find(number)) connection->session().Resume();
   }
 }
 
@@ -51,16 +59,17 @@ void Lending::DeliverPart(const IoBlock::Part& part, std::string_view bytes) {
   Connection* const connection = connections_.Find(part.connection);
   if (part.kind == IoBlock::Kind::kReturned) {
     if (auto closed = closed_.extract(part.connection)) return closed.mapped()(bytes);
-    return connection->OnReturned(bytes, part.end);
+    assert(connection != nullptr);
+    return connection->OnReturned(bytes);
   }
   if (connection == nullptr) return;
-  if (part.kind == IoBlock::Kind::kStopped) return connection->RecallForAWhile();
+  if (part.kind == IoBlock::Kind::kStopped) return connection->OnStopped(part.end);
   loop_.CatchUpTime();
   connection->OnLentInput(bytes);
 }
 
 void Lending::LendIfWanted(Connection& connection) {
-  if (connection.NoteActivity(period_)) ++at_begin_.clients;
+  if (connection.NoteActivity(period_)) ++active_clients_;
   if (count_ != 0 && connection.MayLend())
     connection.Lend(*PortFor(connection.session().address.connection));
 }
@@ -94,7 +103,7 @@ IoThreadCount::Period Lending::EndPeriod() {
   return {.ms = now.ms - begin.ms,
           .loop_busy_ms = now.loop_busy_ms - begin.loop_busy_ms,
           .threads_busy_ms = now.threads_busy_ms - begin.threads_busy_ms,
-          .clients = begin.clients};
+          .clients = std::exchange(active_clients_, 0)};
 }
 
 void Lending::Publish(const IoThreadCount::Period& period) {
@@ -105,7 +114,8 @@ void Lending::Publish(const IoThreadCount::Period& period) {
 void Lending::SetCount(size_t count) {
   size_t started = 0;
   while (started < count && threads_[started].Start()) ++started;
-  if (std::exchange(count_, started) == started) return;
+  if (count_ == started) return;
+  count_ = started;
   loop_.stats().io_threads.Set(count_);
   connections_.ForEach([this](Connection& connection) {
     if (connection.port() != PortFor(connection.session().address.connection)) connection.Recall();

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/client/run_queue.h"
 #include "server/platform/io/io_thread.h"
 #include "server/shard/clients/io_thread_count.h"
 #include "server/shard/clients/key_hints.h"
@@ -29,7 +30,7 @@ class Lending {
   Lending(ShardLoop& loop, HostTable& hosts, SlotTable<Connection>& connections);
 
   // Runs the commands that have arrived. A long script may call it again from within.
-  void Deliver();
+  void Deliver(const RunQueue& queue);
   bool has_work() const { return !arrived_.empty(); }
   // After a connection has been flushed. No command may be running.
   void Consider(Connection& connection) {
@@ -62,8 +63,9 @@ class Lending {
   std::deque<IoThread> threads_;  // The first `count_` are in use.
   size_t count_ = 0;
   IoThreadCount wanted_;
-  uint64_t period_ = 0;             // Its number.
-  IoThreadCount::Period at_begin_;  // The clocks when it began, and its clients so far.
+  uint64_t period_ = 0;             // The number of the current one,
+  IoThreadCount::Period at_begin_;  // the clocks when it began,
+  size_t active_clients_ = 0;       // and its clients so far.
   std::deque<std::unique_ptr<IoBlock>> arrived_;
   const IoBlock* block_ = nullptr;       // The one that is being delivered,
   std::span<const IoBlock::Part> rest_;  // and its parts that have yet to be.

@@ -30,7 +30,7 @@ struct LentPair : Socket::User {
     Send(Kind::kLend, loan);
   }
   void OnReceived(std::string_view bytes) override { input += bytes; }
-  void OnEnded(Socket::End /*end*/) override { has_ended = true; }
+  void OnEnded(Socket::End /*end*/) override {}
 
   void Send(Kind kind, std::string_view bytes = {}) {
     thread.port().Add(/*connection=*/1, kind, bytes);
@@ -39,6 +39,7 @@ struct LentPair : Socket::User {
   void OnBlock(std::unique_ptr<IoBlock> block) {
     for (const IoBlock::Part& part : block->parts) {
       if (part.kind == Kind::kInput) input += block->BytesOf(part);
+      if (part.end) has_ended = true;
       if (part.kind == Kind::kStopped) Send(Kind::kRecall);
       if (part.kind != Kind::kReturned) continue;
       is_back = true;
