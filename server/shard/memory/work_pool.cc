@@ -174,10 +174,13 @@ uint64_t WorkPool::MarginFor(const Request& request) const {
 // One piece of work may borrow all that the keys do not use. A crowd leaves them half of that, or
 // each write would evict, and the crowd would borrow that room too.
 uint64_t WorkPool::KeptForKeys(const Request& request) const {
-  const uint64_t alike =
-      request.use == MemoryUse::kRequest ? totals_.requests : totals_.work - totals_.requests;
-  return std::min(Excess(alike, request.held_bytes),
-                  Excess(contents_.key_part_bytes, contents_.data_bytes) / 2);
+  // Unlike a request, one piece of work may hold several reservations.
+  if (request.use != MemoryUse::kRequest)
+    return Excess(totals_.work - totals_.requests, request.held_bytes + parts_.work());
+  const uint64_t part =
+      std::min(contents_.key_part_bytes, Excess(ceiling_, contents_.program_bytes + parts_.pool));
+  return std::min(Excess(totals_.requests, request.held_bytes),
+                  Excess(part, contents_.data_bytes) / 2);
 }
 
 // The same once all other work has ended.

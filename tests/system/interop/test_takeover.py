@@ -190,7 +190,7 @@ class Takeover(FileCase):
 
     def test_other_names_and_formats(self) -> None:
         self.take_over("appendonly no", "dbfilename other.rdb", "rdbchecksum no", "rdbcompression no")
-        self.take_over("appendonly yes", "appendfilename other.aof", "aof-timestamp-enabled yes", "threads 2")
+        self.take_over("appendonly yes", "appendfilename other.aof", "aof-timestamp-enabled yes", "io-threads 2")
 
     def test_a_configuration_without_appendonly_loads_the_rdb_file(self) -> None:
         self.take_over()
