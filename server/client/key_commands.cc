@@ -7,6 +7,7 @@
 #include "resp/memory_errors.h"
 #include "server/api/rerouting.h"
 #include "server/call/access.h"
+#include "server/call/errors.h"
 #include "server/call/key_positions.h"
 #include "server/call/lease_read.h"
 #include "server/client/fan_out.h"

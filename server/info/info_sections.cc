@@ -43,9 +43,9 @@ constexpr IdleField kIdleRewrite[] = {
 // MIGRATE caches no connection, RESTORE validates while it reads, no timer resizes buffers, and
 // there are no separate I/O threads.
 constexpr IdleField kIdleStats[] = {
-    {"slave_expires_tracked_keys"},  {"latest_fork_usec"},         {"total_forks"},
-    {"migrate_cached_sockets"},      {"unexpected_error_replies"}, {"dump_payload_sanitizations"},
-    {"io_threaded_reads_processed"}, {"reply_buffer_shrinks"},     {"reply_buffer_expands"},
+    {"slave_expires_tracked_keys"}, {"latest_fork_usec"},         {"total_forks"},
+    {"migrate_cached_sockets"},     {"unexpected_error_replies"}, {"dump_payload_sanitizations"},
+    {"reply_buffer_shrinks"},       {"reply_buffer_expands"},
 };
 
 void Add(InfoSection& section, std::span<const IdleField> fields) {

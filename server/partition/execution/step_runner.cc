@@ -10,9 +10,11 @@
 #include "server/call/key_positions.h"
 #include "server/call/peer_commands.h"
 #include "server/call/ticks.h"
+#include "server/partition/execution/download_ticket.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/memory/write_meter.h"
 #include "server/partition/execution/omissions.h"
+#include "server/partition/execution/partition.h"
 #include "server/partition/execution/savepoint.h"
 #include "storage/keyspace/tiering/value_tier.h"
 
