@@ -5,6 +5,7 @@
 // last.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "server/client/output_queue.h"
@@ -33,7 +34,7 @@ class RequestTimer {
   }
 
   void Record(uint64_t now_ns, int64_t commands, Histogram& times) {
-    times.Add(now_ns - began_ns_, static_cast<uint64_t>(commands - counted_));
+    times.Add(now_ns - std::min(now_ns, began_ns_), static_cast<uint64_t>(commands - counted_));
     Discard(commands);
   }
 

@@ -170,6 +170,7 @@ void Connection::Flush() {
   for (int writes = 1; socket_ && Send() && writes < kWritesMax;) ++writes;
   if (!socket_) return;
   if (session_.has_backlog()) loop_.UpdateTime();
+  loop_.CatchUpTime();  // The last flush may have run a slow command.
   session_.Continue();
   UpdateReading();
 }
@@ -281,6 +282,7 @@ void Connection::ServeNow(std::span<char> buffer) {
 }
 
 void Connection::OnSecond() {
+  if (!IsOrdinary()) RecallForAWhile();  // A worker is not lent for each of its jobs.
   session_.OnSecond(session_.sending() ? socket_->unsent_bytes() : 0);
   UpdateReading();
 }

@@ -23,7 +23,7 @@ class IoThreadCount {
 
   size_t Update(const Period& period, size_t most) {
     constexpr uint64_t kLowMsMax = 3000;
-    low_ms_ = count_ != 0 && !Needs(count_, period, /*busy_percent=*/40) ? low_ms_ + period.ms : 0;
+    low_ms_ = count_ != 0 && !Needs(count_, period, /*busy_percent=*/50) ? low_ms_ + period.ms : 0;
     if (Needs(count_ + 1, period, /*busy_percent=*/70)) {
       ++count_;
     } else if (low_ms_ >= kLowMsMax) {
@@ -34,10 +34,11 @@ class IoThreadCount {
   }
 
  private:
-  // Whether one thread fewer than `count` would be that busy. Without any, the loop does all.
+  // Whether one thread fewer than `count` would be that busy. Without any, the loop does all. That
+  // is less than the sum, because at a light load both mostly spend their time on waking.
   static bool Needs(size_t count, const Period& period, uint64_t busy_percent) {
     constexpr size_t kClientsPerThread = 8;
-    const uint64_t busy_ms = period.threads_busy_ms + (count == 1 ? period.loop_busy_ms : 0);
+    const uint64_t busy_ms = std::max(period.threads_busy_ms, count == 1 ? period.loop_busy_ms : 0);
     return period.clients >= kClientsPerThread * count &&
            100 * busy_ms >= busy_percent * period.ms * std::max<size_t>(count - 1, 1);
   }

@@ -26,11 +26,9 @@ void Lending::Deliver(const RunQueue& queue) {
   }
   // A block waits for the next iteration more cheaply than its sessions would in the queue. But
   // they must join a queue that exists, and a long script must not hold them up.
-  const auto is_late = [&] {
-    return queue.empty() && queue.free_ns() < RunQueue::kIterationNs / 2;
-  };
-  for (bool is_first = true; !arrived_.empty(); is_first = false) {
-    if (!is_first && is_late() && !loop_.state().busy_with) break;
+  const uint64_t end_ns = loop_.state().monotonic_ns + RunQueue::kIterationNs / 2;
+  while (!arrived_.empty()) {
+    if (loop_.state().monotonic_ns > end_ns && queue.empty() && !loop_.state().busy_with) break;
     std::unique_ptr<IoBlock> block = std::move(arrived_.front());
     arrived_.pop_front();
     block_ = block.get();

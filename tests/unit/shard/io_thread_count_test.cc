@@ -36,9 +36,9 @@ TEST_CASE_FIXTURE(LendingModel, "I/O thread count: it fills one thread before it
 
 TEST_CASE_FIXTURE(LendingModel, "I/O thread count: it falls only after seconds of a light load") {
   REQUIRE(Run(/*percent=*/80, /*clients=*/1000, /*periods=*/1) == 1);
-  CHECK(Run(/*percent=*/45, /*clients=*/1000, /*periods=*/100) == 1);
-  CHECK(Run(/*percent=*/30, /*clients=*/1000, /*periods=*/29) == 1);
-  CHECK(Run(/*percent=*/30, /*clients=*/1000, /*periods=*/1) == 0);
+  CHECK(Run(/*percent=*/65, /*clients=*/1000, /*periods=*/100) == 1);
+  CHECK(Run(/*percent=*/55, /*clients=*/1000, /*periods=*/29) == 1);
+  CHECK(Run(/*percent=*/55, /*clients=*/1000, /*periods=*/1) == 0);
 }
 
 }  // namespace
