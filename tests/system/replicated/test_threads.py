@@ -11,6 +11,7 @@ import unittest
 from loomtools import case, growing, server
 from loomtools.deployment import Deployment
 from loomtools.kubernetes.cluster import make_certificate
+from loomtools.wait import wait_until
 from released import RELEASED
 
 KEYS = [f"key{number}" for number in range(12)]  # They cover all four partitions.
@@ -54,27 +55,34 @@ class Threads(case.Case):
             self.assertEqual(logs_of(node), threads)
         self.check_and_write(node)
 
-    def test_spare_threads_send_the_replies_of_a_crowd_in_order(self) -> None:
+    def test_lent_clients_get_their_replies_and_messages_in_order(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         make_certificate(folder, "IP:127.0.0.1")
         tls = ("--tls-cert-file", f"{folder}/tls.crt", "--tls-key-file", f"{folder}/tls.key")
         context = ssl.create_default_context(cafile=folder / "ca.crt")
         for view in "single", "one-redis":
-            [node] = self.deploy(*tls, "--tls-auth-clients", "no", view=view, nodes=1, threads=4,
-                                 serves=["tls"]).servers
+            [node] = self.deploy(*tls, "--tls-auth-clients", "no", "--io-threads-always-active", "yes",
+                                 view=view, nodes=1, threads=4, serves=["tls"]).servers
+            wait_until(lambda: node.info("stats")["io_threads_in_use"] == "3", case.WAIT_SECONDS, "the threads run")
             clients = [self.connect(node, port) for port in ("", "tls") * 5]
             for client in clients[1::2]:
                 client.socket = context.wrap_socket(client.socket, server_hostname="127.0.0.1")
                 client.file = client.socket.makefile("rb")
-            for client in clients:
-                client.call("SUBSCRIBE", "news")
-            self.assertEqual(node.info("stats")["io_threaded_writes_processed"], "0")
             publisher, messages = self.connect(node), [os.urandom(5000) for _ in range(1200)]
+            publisher.call("RPUSH", "list", *messages)
+            for client in clients * 2:  # A client is lent after its first reply.
+                client.call("PING")
+            self.assertGreaterEqual(int(node.info("stats")["io_threaded_writes_processed"]), len(clients))
+            for index in range(len(messages)):  # The replies fill the sockets.
+                for client in clients:
+                    client.send("LINDEX", "list", index)
+            for client in clients:
+                self.assertTrue([client.read() for _ in messages] == messages)
+                client.call("SUBSCRIBE", "news")
             for message in messages:  # They fill the sockets.
                 publisher.call("PUBLISH", "news", message)
             for client in clients:
                 self.assertTrue([client.read()[2] for _ in messages] == messages)
-            self.assertGreater(int(node.info("stats")["io_threaded_writes_processed"]), 0)
 
     def test_a_kill_during_the_change_loses_nothing(self) -> None:
         fleet = self.form(1, 2)
