@@ -1,6 +1,7 @@
 #include "server/partition/host/blocked_calls.h"
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 #include "resp/memory_errors.h"
@@ -156,8 +157,8 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
   const uint64_t deadline_ms =
       DeadlineOf(*command.call, request.timeout_ms, partition_.monotonic_ms());
   const uint64_t id = ++last_;
-  partition_.key_waits().Add(id, DatabaseOf(command), request.keys);
-  if (WakesOnDeletion(*command.command)) ++waking_on_deletion_;
+  partition_.key_waits().Add(id, DatabaseOf(command), request.keys,
+                             WakesOnDeletion(*command.command));
   if (request.polls) polling_.insert(id);
   alarms_.Add(id, command.wait.get(), deadline_ms);
   blocked_.emplace(id, Blocked{std::move(command), std::move(request.keys), deadline_ms});
@@ -166,7 +167,6 @@ void BlockedCalls::Park(Deferred command, BlockRequest request) {
 Deferred BlockedCalls::Take(Entry entry) {
   Deferred command = std::move(entry->second.command);
   partition_.key_waits().Remove(entry->first, DatabaseOf(command), entry->second.keys);
-  if (WakesOnDeletion(*command.command)) --waking_on_deletion_;
   alarms_.RemoveDeadline(entry->first, entry->second.deadline_ms);
   StopAsking(entry);
   polling_.erase(entry->first);
@@ -197,7 +197,7 @@ void BlockedCalls::OnUnlocked(bool ran_work) {
   }
   // The keys stay listed until Serve, so that no client of another key overtakes theirs.
   KeyWaits& waits = partition_.key_waits();
-  std::erase_if(locked_out_, [&](const KeyWaits::Key& key) { return waits.On(key).empty(); });
+  std::erase_if(locked_out_, [&](const KeyWaits::Key& key) { return !waits.Next(key); });
   for (const KeyWaits::Key& key : locked_out_) waits.KeyChanged(key.database, key.name);
 }
 
@@ -213,6 +213,7 @@ void BlockedCalls::ServeChanged() {
 void BlockedCalls::Serve(const KeyWaits::Key& key) {
   const storage::Keyspace& keyspace = partition_.keyspace();
   const storage::HashedKey hashed = keyspace.Hash(key.name);
+  const KeyWaits& waits = partition_.key_waits();
   locked_out_.erase(key);
   if (offered_.contains(key)) return;
   // An offer ends in time. Otherwise only an older client that can be served counts, so that the
@@ -226,9 +227,10 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     if (item == nullptr ||
         (item->expires() && item->expire_at_ms() <= partition_.state().wall_ms()))
       return false;
-    return std::ranges::any_of(partition_.key_waits().On(other), [&](uint64_t waiter) {
-      return waiter < id && TakesElement(blocked_.at(waiter).command, item);
-    });
+    for (auto older = waits.Next(other); older && *older < id; older = waits.Next(other, *older)) {
+      if (TakesElement(blocked_.at(*older).command, item)) return true;
+    }
+    return false;
   };
   base::Reservation memory(partition_.options().memory, base::MemoryUse::kWork);
   size_t reply_bytes = 0;
@@ -239,12 +241,13 @@ void BlockedCalls::Serve(const KeyWaits::Key& key) {
     remote_bytes += asker.room.wanted_bytes;
     return asker.command->verb() == Verb::kLeaseKey && remote_bytes <= kRemoteBytesAtOnce;
   };
-  for (const uint64_t id : partition_.key_waits().On(key)) {
-    // Once the key is drained, the remaining clients stay blocked without being checked.
+  // A reply may make its client block again, and that command has seen the key already.
+  for (uint64_t id = 0, newest = last_;;) {
     const storage::ItemHead* item = keyspace.database(key.database).Find(hashed);
-    if (item == nullptr && waking_on_deletion_ == 0) return;
+    id = waits.Next(key, id, /*is_absent=*/item == nullptr).value_or(UINT64_MAX);
+    if (id > newest) return;
     const auto entry = blocked_.find(id);
-    if (entry == blocked_.end()) continue;
+    assert(entry != blocked_.end());  // Take removes a command from both.
     const Deferred& command = entry->second.command;
     if (EndOf(command) != KeyWait::End::kNone) continue;
     if (!Concerns(*command.command, item)) continue;

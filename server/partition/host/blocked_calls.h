@@ -83,7 +83,6 @@ class BlockedCalls {
   Partition& partition_;
   GatedReplies& replies_;
   std::map<uint64_t, Blocked> blocked_;  // By order of arrival.
-  size_t waking_on_deletion_ = 0;        // Counts the commands for which WakesOnDeletion holds.
   WaitAlarms alarms_;
   std::set<KeyWaits::Key> locked_out_;  // Or short of memory. The next tick serves them.
   std::map<KeyWaits::Key, Offer> offered_;

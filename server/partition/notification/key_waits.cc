@@ -4,11 +4,12 @@
 
 namespace server {
 
-void KeyWaits::Add(uint64_t waiter, int database, std::span<const std::string> keys) {
+void KeyWaits::Add(uint64_t waiter, int database, std::span<const std::string> keys,
+                   bool wakes_on_deletion) {
   for (const std::string& key : keys) {
-    std::vector<uint64_t>& waiters = waiters_[{database, key}];
-    // A command may name a key twice.
-    if (waiters.empty() || waiters.back() != waiter) waiters.push_back(waiter);
+    Waiters& waiters = waiters_[{database, key}];
+    waiters.all.insert(waiters.all.end(), waiter);
+    if (wakes_on_deletion) waiters.waking_on_deletion.insert(waiter);
   }
 }
 
@@ -16,14 +17,19 @@ void KeyWaits::Remove(uint64_t waiter, int database, std::span<const std::string
   for (const std::string& key : keys) {
     const auto found = waiters_.find({database, key});
     if (found == waiters_.end()) continue;
-    std::erase(found->second, waiter);
-    if (found->second.empty()) waiters_.erase(found);
+    found->second.all.erase(waiter);
+    found->second.waking_on_deletion.erase(waiter);
+    if (found->second.all.empty()) waiters_.erase(found);
   }
 }
 
-std::vector<uint64_t> KeyWaits::On(const Key& key) const {
+std::optional<uint64_t> KeyWaits::Next(const Key& key, uint64_t waiter, bool is_absent) const {
   const auto found = waiters_.find(key);
-  return found == waiters_.end() ? std::vector<uint64_t>() : found->second;
+  if (found == waiters_.end()) return std::nullopt;
+  const std::set<uint64_t>& waiters =
+      is_absent ? found->second.waking_on_deletion : found->second.all;
+  const auto next = waiters.upper_bound(waiter);
+  return next == waiters.end() ? std::nullopt : std::optional(*next);
 }
 
 void KeyWaits::KeyChanged(int database, std::string_view key) {

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,10 +30,12 @@ class KeyWaits {
 
   bool empty() const { return waiters_.empty(); }
   size_t size() const { return waiters_.size(); }  // Counts keys.
-  // Waiter numbers must increase.
-  void Add(uint64_t waiter, int database, std::span<const std::string> keys);
+  // Waiter numbers must increase, and begin at 1.
+  void Add(uint64_t waiter, int database, std::span<const std::string> keys,
+           bool wakes_on_deletion = false);
   void Remove(uint64_t waiter, int database, std::span<const std::string> keys);
-  std::vector<uint64_t> On(const Key& key) const;
+  // The first waiter after `waiter`. For a key that `is_absent`, only those that wake on deletion.
+  std::optional<uint64_t> Next(const Key& key, uint64_t waiter = 0, bool is_absent = false) const;
 
   void KeyChanged(int database, std::string_view key);
   // Marks the keys for which `holds` is true as changed. They are about to be removed or were just
@@ -47,7 +51,12 @@ class KeyWaits {
       return storage::KeyHash(key.name, seed) + static_cast<size_t>(key.database);
     }
   };
-  std::unordered_map<Key, std::vector<uint64_t>, Hash> waiters_;
+  struct Waiters {
+    std::set<uint64_t> all;
+    std::set<uint64_t> waking_on_deletion;
+  };
+
+  std::unordered_map<Key, Waiters, Hash> waiters_;
   std::vector<Key> changes_;
   std::unordered_set<Key, Hash> changed_;  // Indexes changes_.
 };

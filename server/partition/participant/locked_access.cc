@@ -215,7 +215,7 @@ class Prober {
   bool IsAwaited(std::span<const std::string_view> keys, int database) const {
     const KeyWaits& waits = partition_.key_waits();
     return !waits.empty() && std::ranges::any_of(keys, [&](std::string_view key) {
-      return !waits.On({database, std::string(key)}).empty();
+      return waits.Next({database, std::string(key)}).has_value();
     });
   }
 
