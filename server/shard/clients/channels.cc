@@ -75,6 +75,7 @@ void Channels::FollowRole(Partition& partition) {
     EndTerm(id);
   }
   if (!partition.serving()) return;
+  PublishArrived(0);  // The predecessor's messages go first.
   const Lead lead = leads_[id] = {.term = partition.term(),
                                   .since_ms = loop_.monotonic_ms(),
                                   .revision = loop_.state().topology->revision};
@@ -172,7 +173,41 @@ void Channels::OnSentinelHello() {
       "REMOVE to every Sentinel, or it makes the new master a replica again and erases its writes");
 }
 
+// One read from a peer may hold hundreds of messages for thousands of subscribers each. They are
+// spread over several iterations, so that other clients and the log are served in between.
 void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
+  if (arrived_.empty() && MayPushMore()) return PublishFrame(from, frame);
+  if (arrived_.empty()) PublishArrivedLater();
+  arrived_.emplace_back(from, std::string(frame));
+  arrived_bytes_ += sizeof(Frame) + frame.size();
+}
+
+bool Channels::MayPushMore() {
+  constexpr int64_t kPushesMax = 50'000;
+  const uint64_t iteration = loop_.stats().iterations.total();
+  if (iteration != pushed_iteration_) pushes_ = 0;
+  pushed_iteration_ = iteration;
+  return pushes_ < kPushesMax;
+}
+
+void Channels::PublishArrived(size_t kept_bytes_max) {
+  while (!arrived_.empty() && (MayPushMore() || arrived_bytes_ > kept_bytes_max)) {
+    PublishFrame(arrived_.front().from, arrived_.front().bytes);
+    arrived_bytes_ -= sizeof(Frame) + arrived_.front().bytes.size();
+    arrived_.pop_front();
+  }
+}
+
+// A peer that stays faster gets no more memory. It must then wait for this thread, as others do.
+void Channels::PublishArrivedLater() {
+  constexpr size_t kKeptBytesMax = 1 << 20;
+  loop_.Defer([this] {
+    PublishArrived(kKeptBytesMax);
+    if (!arrived_.empty()) PublishArrivedLater();
+  });
+}
+
+void Channels::PublishFrame(raft::NodeId from, std::string_view frame) {
   base::Reader in(frame);
   MessageStamp stamp;
   if (in.Take<uint8_t>() != kStamped) return;
@@ -184,7 +219,7 @@ void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
   const std::string_view text = frame.substr(frame.size() - in.rest());
   const bool is_notification =
       channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
-  PublishOnNode(from, stamp, {kind, channel, text, is_notification});
+  pushes_ += PublishOnNode(from, stamp, {kind, channel, text, is_notification});
 }
 
 int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
@@ -214,6 +249,7 @@ void Channels::Order(raft::NodeId from, const MessageStamp& stamp, MessageOrder:
   });
   if (!waits) return;
   loop_.After(stamp.wait_ms, [this, stamp] {
+    PublishArrived(0);  // Those of the earlier term would be dropped from now on.
     ChangeOrder([&](MessageOrder& order) { order.StopWaiting(stamp.partition, stamp.term); });
   });
 }

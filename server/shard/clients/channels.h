@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -59,6 +60,15 @@ class Channels final : public ChannelsApi {
     bool serves = true;  // False: only its last entries have yet to commit.
   };
 
+  struct Frame {
+    raft::NodeId from;
+    std::string bytes;
+  };
+
+  bool MayPushMore();
+  void PublishArrived(size_t kept_bytes_max);
+  void PublishArrivedLater();
+  void PublishFrame(raft::NodeId from, std::string_view frame);
   void StopServing(uint32_t partition, Lead& lead);
   bool HasOneLeader() const;  // The cluster shows one Redis, and has one partition.
   // It has no sender or number until it is sent.
@@ -89,6 +99,10 @@ class Channels final : public ChannelsApi {
   std::map<uint32_t, Lead> leads_;         // By partition.
   std::atomic<int64_t> posted_bytes_ = 0;  // Of the messages in this shard's mailbox.
   uint64_t sentinel_gone_ms_ = 0;          // A hello after this time is logged.
+  std::deque<Frame> arrived_;              // They wait for a later iteration.
+  size_t arrived_bytes_ = 0;
+  uint64_t pushed_iteration_ = 0;
+  int64_t pushes_ = 0;  // Of the messages of other nodes, in that iteration.
 };
 
 }  // namespace server
