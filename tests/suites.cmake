@@ -49,6 +49,7 @@ loom_test(integration.lent 600 ${lending} $<TARGET_FILE:integration_test>
 loom_test(integration.lent_closing 300 ${lending} tests/run tests/system/integration/test_closing.py ${server})
 loom_test(integration.client_filters 120 tests/run tests/system/integration/test_client_filters.py ${server})
 loom_test(integration.http_clients 300 tests/run tests/system/integration/test_http_clients.py ${server})
+loom_test(integration.http_threads 300 tests/run tests/system/integration/test_http_threads.py ${server})
 loom_test(integration.closing 300 tests/run tests/system/integration/test_closing.py ${server})
 loom_test(integration.log 60 tests/run tests/system/integration/test_log.py ${server})
 loom_test(integration.ports 60 tests/run tests/system/integration/test_ports.py)

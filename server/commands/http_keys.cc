@@ -156,6 +156,7 @@ std::string EntityTag(std::string_view value) {
   constexpr char kDigits[] = "0123456789abcdef";
   const XXH128_hash_t hash = XXH3_128bits(value.data(), value.size());
   std::string tag;
+  tag.reserve(2 * sizeof hash);
   for (uint64_t half : {hash.high64, hash.low64}) {
     for (int digit = 0; digit < 16; ++digit, half <<= 4) tag += kDigits[half >> 60];
   }

@@ -167,6 +167,7 @@ bool Shard::EndIteration() {
   exchange_.Exchange();
   maintenance_.compression().KeepUp();
   if (schedule_.resting() && !IsIdle()) KeepAwake();
+  clients_.lending().Flush();
   if (loop_.background().has_work() && loop_.RunBackground()) {
     replicas_.Flush();  // Otherwise each search for expired keys would end a rest.
     return true;        // The next iteration sends what the slice has produced.

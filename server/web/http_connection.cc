@@ -1,12 +1,10 @@
 #include "server/web/http_connection.h"
 
 #include <algorithm>
-#include <cassert>
 #include <utility>
 
 #include "base/clock.h"
-#include "resp/writer.h"
-#include "server/shard/clients/client_ports.h"
+#include "server/shard/clients/clients.h"
 
 namespace server {
 namespace {
@@ -18,79 +16,13 @@ constexpr uint64_t kSlowSenderMs = 500;
 
 }  // namespace
 
-std::unique_ptr<LocalClient> LocalClient::Connect(EventLoop& loop, ClientPorts& ports,
-                                                  const std::string& address) {
-  auto ends = MakeStreamPair(loop);
-  if (!ends) return nullptr;
-  const std::optional<uint64_t> connection = ports.AcceptLocal(std::move(ends->second), address);
-  if (!connection) return nullptr;
-  std::unique_ptr<LocalClient> client(new LocalClient);
-  client->connection_ = *connection;
-  client->socket_ = std::make_unique<Socket>(std::move(ends->first), nullptr, *client);
-  return client->socket_->Read(loop.read_buffer()) ? std::move(client) : nullptr;
-}
-
-void LocalClient::Call(const std::vector<std::string>& command, Done done) {
-  assert(connected() && !busy());
-  done_ = std::move(done);
-  Send({&command, 1});
-}
-
-void LocalClient::Relay(const std::vector<std::vector<std::string>>& pipeline, Relayed relayed) {
-  assert(connected() && !busy());
-  relayed_ = std::move(relayed);
-  cutter_ = console::ReplyCutter(pipeline.size());
-  Send(pipeline);
-}
-
-void LocalClient::Send(std::span<const std::vector<std::string>> pipeline) {
-  std::string bytes;
-  resp::Writer writer(bytes, 2);
-  for (const std::vector<std::string>& command : pipeline) {
-    writer.Array(command.size());
-    for (const std::string& word : command) writer.Bulk(word);
-  }
-  // A write that fails later needs no handling, because reading reports the closed connection.
-  if (!socket_->Write(std::move(bytes), 0, [](bool) {})) Disconnect();
-}
-
-void LocalClient::Wait(const std::vector<std::string>& command, Done done) {
-  waits_ = true;
-  Call(command, std::move(done));
-}
-
-void LocalClient::OnReceived(std::string_view bytes) {
-  if (relays()) {
-    const console::ReplyCutter::State state = cutter_.Feed(bytes);
-    if (state != console::ReplyCutter::State::kNeedMore) FinishRelay(state);
-    return;
-  }
-  reader_.Feed(bytes);
-  if (reader_.broken()) return Disconnect();
-  if (std::optional<http::Reply> reply = reader_.Next()) return Finish(std::move(reply));
-  if (reader_.broken()) Disconnect();
-}
-
-void LocalClient::Disconnect() {
-  socket_.reset();
-  if (relays()) return FinishRelay(console::ReplyCutter::State::kBroken);
-  Finish(std::nullopt);
-}
-
-void LocalClient::FinishRelay(console::ReplyCutter::State state) {
-  const Relayed relayed = std::exchange(relayed_, nullptr);
-  relayed(state, cutter_.TakeReplies());
-}
-
-void LocalClient::Finish(std::optional<http::Reply> reply) {
-  waits_ = false;
-  if (const Done done = std::exchange(done_, nullptr)) done(std::move(reply));
-}
-
-HttpConnection::HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<TlsSession> session,
-                               const Client& client, const Events& events)
+HttpConnection::HttpConnection(EventLoop& loop, Clients& clients, Stream stream,
+                               std::unique_ptr<TlsSession> session, const Client& client,
+                               const Events& events)
     : loop_(loop),
       socket_(std::make_unique<Socket>(std::move(stream), std::move(session), *this)),
+      batch_(clients.batch()),
+      loan_(clients.lending(), *this),
       from_here_(client.from_here),
       why_no_data_(client.why_no_data),
       events_(events),
@@ -98,7 +30,10 @@ HttpConnection::HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<T
       self_(std::make_shared<HttpConnection*>(this)),
       address_(client.address) {}
 
-HttpConnection::~HttpConnection() { *self_ = nullptr; }
+HttpConnection::~HttpConnection() {
+  *self_ = nullptr;
+  if (socket_) loan_.Close(std::move(socket_), {}, /*drains=*/false);
+}
 
 bool HttpConnection::Start() {
   socket_->PaceHandshake(loop_, SetupKind::kClientHandshake);
@@ -108,7 +43,12 @@ bool HttpConnection::Start() {
 
 void HttpConnection::Close() {
   *self_ = nullptr;
-  socket_.reset();
+  if (socket_) {
+    // An I/O thread may have left a part of the last response, which counts as sent.
+    const bool drains =
+        conversation_.input_ended() && !sending_ && (loan_.active() || socket_->HasQueuedOutput());
+    loan_.Close(std::move(socket_), {}, drains);
+  }
   AbandonWait();
   conversation_.Drop();
   std::string().swap(output_);
@@ -181,13 +121,27 @@ void HttpConnection::Leave(uint64_t idle_ms) {
   conversation_.BeLast();
   AbandonWait();
   if (!conversation_.idle() || loop_.now_ms() - conversation_.since_ms() < idle_ms) return;
+  if (loan_.active()) return loan_.RecallForAWhile();
   // A delayed event loop may not have read the client's last bytes yet.
   if (!socket_->HasUnreadInput()) Close();
 }
 
+void HttpConnection::SendInBatch() {
+  if (loan_.active() || sending_ || !output_.empty()) return;
+  output_ = conversation_.TakeOutput();
+  batch_->Send(*socket_, output_);
+}
+
+void HttpConnection::Uncork() {
+  is_corked_ = false;
+  Pump();
+  LendIfWanted();
+}
+
 // Sends the pending output, and then lets the conversation continue.
 void HttpConnection::Pump() {
-  if (std::exchange(pumping_, true)) return;
+  if (pumping_ || is_corked_) return;
+  pumping_ = true;
   while (!closed() && !sending_) {
     if (sent_ == output_.size()) {
       sent_ = 0;
@@ -200,7 +154,11 @@ void HttpConnection::Pump() {
       }
       if (output_.empty()) break;
     }
-    if (!Send()) Close();
+    if (loan_.active()) {
+      if (!SendThroughLoan()) break;
+    } else if (!Send()) {
+      Close();
+    }
   }
   pumping_ = false;
   ReportSize();
@@ -228,25 +186,55 @@ bool HttpConnection::Send() {
   return begun;
 }
 
+// Returns false if the output must wait. No limit counts what a full socket leaves with the thread,
+// so that gets neither a large response nor those to a pipeline. The last one must have left before
+// the socket closes.
+bool HttpConnection::SendThroughLoan() {
+  if (output_.size() > kSmallResponseBytes || conversation_.has_read_ahead() ||
+      conversation_.sends_last_response())
+    loan_.RecallForAWhile();
+  if (!loan_.Send(output_)) return false;
+  sent_ = output_.size();
+  return true;
+}
+
+void HttpConnection::LendIfWanted() {
+  if (closed() || !loan_.IsWanted()) return;
+  if (!conversation_.idle() || conversation_.has_read_ahead() || !socket_->MayLend()) return;
+  read_bytes_ = 0;
+  loan_.Begin(*socket_);
+}
+
 // Closes, shuts down or reads the socket, as the conversation requires.
 void HttpConnection::UpdateSocket() {
   if (conversation_.closed()) return Close();
-  if (conversation_.wants_shutdown() && !std::exchange(shut_down_, true) && !socket_->Shutdown()) {
-    return Close();
+  if (conversation_.wants_shutdown() && !shut_down_) {
+    if (loan_.active()) return loan_.Recall();
+    shut_down_ = true;
+    if (!socket_->Shutdown()) return Close();
   }
   if (body_ == Body::kNone && conversation_.receives_body() &&
       conversation_.announced_body_bytes() > kUnadmittedReadBytes) {
     body_ = Body::kWaiting;
     events_.on_body(*this);
-    if (closed()) return;
   }
+  if (!closed()) UpdateReading();
+}
+
+void HttpConnection::UpdateReading() {
   size_t bytes = body_ == Body::kAdmitted ? loop_.read_buffer().size() : kUnadmittedReadBytes;
   if (!conversation_.wants_input() || (body_ == Body::kWaiting && conversation_.receives_body()))
     bytes = 0;
+  if (loan_.active()) {
+    if (bytes != kUnadmittedReadBytes) loan_.RecallForAWhile();
+    return;
+  }
   if (bytes == read_bytes_) return;
-  if (read_bytes_ != 0) socket_->StopReading();
-  read_bytes_ = bytes;
-  if (bytes != 0 && !socket_->Read(loop_.read_buffer().first(bytes))) Close();
+  const bool was_reading = std::exchange(read_bytes_, bytes) != 0;
+  const std::span<char> buffer = loop_.read_buffer().first(bytes);
+  if (bytes == 0) return socket_->StopReading();
+  if (was_reading) return socket_->ReplaceBuffer(buffer);
+  if (!socket_->Read(buffer, batch_)) Close();
 }
 
 }  // namespace server

@@ -4,81 +4,19 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
-#include <vector>
 
-#include "server/http/console/reply_cutter.h"
 #include "server/http/protocol/conversation.h"
-#include "server/http/protocol/reply_reader.h"
-#include "server/platform/acl/users.h"
 #include "server/platform/io/event_loop.h"
 #include "server/platform/io/socket.h"
+#include "server/shard/clients/loan.h"
+#include "server/web/local_client.h"
 
 namespace server {
 
-class ClientPorts;
+class Clients;
 
-// An in-process client that speaks RESP to the home shard over a socket pair. Its commands pass the
-// same checks, limits and waits as any other client's. It runs one call at a time.
-class LocalClient final : public Socket::User {
- public:
-  // Gets nullopt if the connection was lost. The outcome of the command is then unknown.
-  using Done = std::function<void(std::optional<http::Reply>)>;
-
-  // The replies are complete only with kDone.
-  using Relayed = std::function<void(console::ReplyCutter::State, std::string replies)>;
-
-  // Returns null at the limit of clients or open files. Call it on the shard's thread. The shard
-  // must outlive the client. CLIENT LIST shows `address`.
-  static std::unique_ptr<LocalClient> Connect(EventLoop& loop, ClientPorts& ports,
-                                              const std::string& address);
-  LocalClient(const LocalClient&) = delete;
-  LocalClient& operator=(const LocalClient&) = delete;
-
-  bool connected() const { return socket_ != nullptr; }
-  uint64_t connection() const { return connection_; }  // See ClientPorts::AcceptLocal.
-
-  // What it has logged in with. A change of the users makes that void.
-  struct Login {
-    acl::UsersPtr users;
-    std::string user;
-    std::string password;
-    bool operator==(const Login&) const = default;
-  };
-  Login& login() { return login_; }
-
-  bool busy() const { return done_ != nullptr || relays(); }
-  // Requires connected() and not busy(). Calls `done` once, possibly before returning, unless the
-  // client is destroyed first. `done` may destroy it.
-  void Call(const std::vector<std::string>& command, Done done);
-  // The same for a command that waits for another client's lease.
-  void Wait(const std::vector<std::string>& command, Done done);
-  bool waits() const { return waits_; }
-  // Like Call, for a pipeline whose replies go to the console without being parsed.
-  void Relay(const std::vector<std::vector<std::string>>& pipeline, Relayed relayed);
-  bool relays() const { return relayed_ != nullptr; }
-  void Disconnect();  // A running command gets no reply.
-
- private:
-  LocalClient() = default;
-  void OnReceived(std::string_view bytes) override;
-  void OnEnded(Socket::End) override { Disconnect(); }
-  void Finish(std::optional<http::Reply> reply);
-  void FinishRelay(console::ReplyCutter::State state);
-  void Send(std::span<const std::vector<std::string>> pipeline);
-
-  std::unique_ptr<Socket> socket_;
-  uint64_t connection_ = 0;
-  Login login_;
-  http::ReplyReader reader_;
-  Done done_;
-  console::ReplyCutter cutter_{0};
-  Relayed relayed_;
-  bool waits_ = false;
-};
-
-class HttpConnection final : private http::Conversation::Handler, public Socket::User {
+class HttpConnection final : private http::Conversation::Handler, public Loan::Client {
  public:
   using Answer = std::function<void(http::Response)>;
   struct Events {
@@ -99,9 +37,9 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
     std::string_view why_no_data;  // Empty if it may have keys and the console.
   };
 
-  // `session` is null for a plain connection. `loop` and `events` must outlive this object.
-  HttpConnection(EventLoop& loop, Stream stream, std::unique_ptr<TlsSession> session,
-                 const Client& client, const Events& events);
+  // `session` is null for a plain connection. `loop`, `clients` and `events` must outlive it.
+  HttpConnection(EventLoop& loop, Clients& clients, Stream stream,
+                 std::unique_ptr<TlsSession> session, const Client& client, const Events& events);
   ~HttpConnection() override;
 
   bool Start();
@@ -121,6 +59,12 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   const std::string& address() const { return address_; }  // "ip:port"
   // The client that runs this connection's commands. Null between requests.
   std::unique_ptr<LocalClient>& commands() { return commands_; }
+  // Small responses to key requests leave together, or through an I/O thread. Call Cork before the
+  // answer, and the other two at the end of the iteration, as for a Connection.
+  static constexpr size_t kSmallResponseBytes = 32 << 10;
+  void Cork() { is_corked_ = true; }
+  void SendInBatch();
+  void Uncork();
   bool waits_for_lease() const { return commands_ && commands_->waits(); }
   bool runs_for_console() const { return commands_ && commands_->relays(); }
 
@@ -143,14 +87,23 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   int64_t UnixTime() override;
   void OnReceived(std::string_view bytes) override;
   void OnEnded(Socket::End end) override;
+  void OnBatchSent(size_t size) override { sent_ += size; }
+  void OnLentInput(std::string_view bytes) override { OnReceived(bytes); }
+  void OnMayContinue() override { Pump(); }
+  bool IsServedDuringScript() const override { return false; }
   void AbandonWait();
   void Pump();
   bool Send();
+  bool SendThroughLoan();
   void UpdateSocket();
+  void UpdateReading();
+  void LendIfWanted();
   void ReportSize();
 
   EventLoop& loop_;
   std::unique_ptr<Socket> socket_;
+  SocketBatch* const batch_;  // Null without io_uring.
+  Loan loan_;
   const bool from_here_;
   const std::string_view why_no_data_;
   const Events& events_;
@@ -164,10 +117,11 @@ class HttpConnection final : private http::Conversation::Handler, public Socket:
   size_t sent_ = 0;  // An offset into output_.
   Body body_ = Body::kNone;
   uint64_t admitted_ms_ = 0;
-  size_t read_bytes_ = 0;   // The size of each read. 0 while the socket is not read.
+  size_t read_bytes_ = 0;   // The size of each read. 0 while this thread does not read.
   bool sending_ = false;    // A Socket::Write is pending.
   bool shut_down_ = false;  // The sending direction is closed.
   bool pumping_ = false;
+  bool is_corked_ = false;
 };
 
 }  // namespace server

@@ -95,7 +95,7 @@ void HttpServer::OnConsole(HttpConnection& client, http::Request request, Answer
   if (runs >= kConsoleRunsMax) {
     return answer(http::TextResponse(503, "too many requests are running on this node"));
   }
-  client.commands() = LocalClient::Connect(home_.events(), ports_, client.address());
+  client.commands() = LocalClient::Connect(ports_, client.address());
   if (!client.commands()) return answer(http::TextResponse(503, "the node has too many clients"));
 
   const console::RunHead head = *console::ParseRunHead(request);

@@ -72,89 +72,109 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
     return http::ErrorResponse("WRONGPASS invalid username-password pair or user is disabled.");
   }
   if (node_.stopping()) return ShuttingDown();
+  if (!head.has_body) return std::nullopt;  // StartKeys follows at once, and parses it.
   const auto parsed = http::ParseKeyRequest(head, home_.settings().http_tags);
   if (!parsed) return ResponseFor(head, parsed.error());
   return std::nullopt;
 }
 
+// A request that is running. `client` outlives its LocalClient, and therefore the callbacks.
+struct HttpServer::KeyCall {
+  HttpConnection& client;
+  http::Request request;
+  Answer answer;
+  http::KeyRequest key = {};
+  bool has_large_body = false;
+};
+
 void HttpServer::OnKeys(HttpConnection& client, http::Request request, Answer answer) {
-  local_clients_.Borrow(
-      client, [this, &client, request = std::move(request), answer = std::move(answer)]() mutable {
-        StartKeys(client, std::move(request), answer);
-      });
+  auto call = std::make_unique<KeyCall>(client, std::move(request), std::move(answer));
+  local_clients_.Borrow(client,
+                        [this, call = std::move(call)]() mutable { StartKeys(std::move(call)); });
 }
 
-void HttpServer::StartKeys(HttpConnection& client, http::Request request, const Answer& respond) {
-  if (!client.commands()) return respond(RetryLater("max number of clients reached"));
-  const Answer answer = [this, &client, respond](http::Response response) {
-    local_clients_.Return(client);
-    respond(std::move(response));
-  };
+void HttpServer::Finish(const KeyCall& call, http::Response response) {
+  local_clients_.Return(call.client);
+  call.answer(std::move(response));
+}
+
+void HttpServer::StartKeys(std::unique_ptr<KeyCall> call) {
+  const http::Request& request = call->request;
+  if (!call->client.commands()) return call->answer(RetryLater("max number of clients reached"));
   const Settings& settings = home_.settings();
-  if (node_.stopping()) return answer(ShuttingDown());  // It may have begun after RefuseKeys.
+  if (node_.stopping()) return Finish(*call, ShuttingDown());  // It may have begun meanwhile.
   auto parsed = http::ParseKeyRequest(request, settings.http_tags);
-  if (!parsed) return answer(ResponseFor(request, parsed.error()));
-  if (request.body.size() > static_cast<uint64_t>(settings.proto_max_bulk_len)) {
-    return answer(http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
-  }
+  if (!parsed) return Finish(*call, ResponseFor(request, parsed.error()));
+  if (std::cmp_greater(request.body.size(), settings.proto_max_bulk_len))
+    return Finish(*call, http::TextResponse(413, "the value is larger than proto-max-bulk-len"));
+  call->key = std::move(*parsed);
+  call->has_large_body = request.body.size() > http::kValueAtOnceBytes;
 
-  auto run = [this, &client, key = std::move(*parsed), value = std::move(request.body),
-              answer]() mutable { Run(client, key, std::move(value), answer); };
   // Each request authenticates separately. Without credentials it runs as the default user.
-  const http::Credentials credentials =
-      CredentialsOf(request).value_or(http::Credentials{"default", ""});
-  const LocalClient::Login login{home_.state().users, credentials.user, credentials.password};
-  LocalClient& commands = *client.commands();
-  if (commands.login() == login) return run();
-  commands.Call(
-      {"http.auth", login.user, login.password},
-      [&commands, login, run = std::move(run), answer](std::optional<http::Reply> reply) mutable {
-        if (!reply)
-          return answer(http::TextResponse(503, "the connection to the keyspace was lost"));
-        if (reply->kind == http::Reply::Kind::kError)
-          return answer(http::ErrorResponse(reply->text));
-        commands.login() = login;
-        run();
-      });
+  auto [user, password] = CredentialsOf(request).value_or(http::Credentials{"default", ""});
+  const LocalClient::Login login{home_.state().users, std::move(user), std::move(password)};
+  LocalClient& commands = *call->client.commands();
+  if (commands.login() == login) return Run(std::move(call));
+  commands.Call({"http.auth", login.user, login.password},
+                [this, login, call = std::move(call)](std::optional<http::Reply> reply) mutable {
+                  if (!reply) return Finish(*call, http::LostResponse(http::Method::kGet));
+                  if (reply->kind == http::Reply::Kind::kError)
+                    return Finish(*call, http::ErrorResponse(reply->text));
+                  call->client.commands()->login() = login;
+                  Run(std::move(call));
+                });
 }
 
-// `client` outlives its LocalClient, and therefore the reply callbacks.
-void HttpServer::Run(HttpConnection& client, const http::KeyRequest& key, std::string value,
-                     Answer answer) {
-  const bool is_large = value.size() > http::kValueAtOnceBytes;
-  const std::vector<std::string> command = http::CommandFor(key, std::move(value));
-  auto done = [=, this, &client](std::optional<http::Reply> reply) {
-    // The server side keeps its input buffer until the next command, which may be far off.
-    if (is_large) client.commands().reset();
-    if (!reply) return answer(http::LostResponse(key.method));
-    const bool may_wait = key.cache.wait_ms > 0 && !key.waits;
-    if (may_wait && http::IsLeasedElsewhere(key, *reply) && CanWait(client)) {
-      client.Expect(0);
-      http::KeyRequest waiting = key;
-      waiting.waits = true;
-      waiting.whole = false;
-      return Run(client, waiting, {}, answer);
-    }
-    const uint64_t left_out = http::BytesLeftOut(key, *reply);
-    if (left_out == 0) return answer(http::ResponseFor(key, std::move(*reply)));
-    http::KeyRequest whole = key;
-    whole.whole = true;
-    whole.waits = false;
-    if (key.waits) whole.cache.wait_ms = 0;  // A request waits only once.
-    const uint64_t bytes = 2 * left_out;     // It is copied from one buffer to the next.
-    const auto read = [=, this, &client](bool fits) {
-      if (!fits || !client.commands()->connected())
-        return answer(RetryLater("too much is being read from this node at the same time"));
-      client.Expect(bytes);
-      Run(client, whole, {}, answer);
-    };
-    // A value that may never fit must not hold up the others.
-    if (bytes > std::min(CrowdBytesMax() / 2, kAwaitedAnswerBytesMax))
-      return read(CanBufferAnswer(bytes));
-    answers_.Await(client, bytes, read);
+void HttpServer::Run(std::unique_ptr<KeyCall> call) {
+  LocalClient& commands = *call->client.commands();
+  const bool waits = call->key.waits;
+  const std::vector<std::string> command =
+      http::CommandFor(call->key, std::exchange(call->request.body, {}));
+  auto done = [this, call = std::move(call)](std::optional<http::Reply> reply) mutable {
+    OnReply(std::move(call), std::move(reply));
   };
-  if (key.waits) return client.commands()->Wait(command, std::move(done));
-  client.commands()->Call(command, std::move(done));
+  if (waits) return commands.Wait(command, std::move(done));
+  commands.Call(command, std::move(done));
+}
+
+void HttpServer::OnReply(std::unique_ptr<KeyCall> call, std::optional<http::Reply> reply) {
+  http::KeyRequest& key = call->key;
+  // The session keeps its input buffer until the next command, which may be far off.
+  if (call->has_large_body) call->client.commands().reset();
+  if (!reply) return Finish(*call, http::LostResponse(key.method));
+  const bool may_wait = key.cache.wait_ms > 0 && !key.waits;
+  if (may_wait && http::IsLeasedElsewhere(key, *reply) && CanWait(call->client)) {
+    call->client.Expect(0);
+    key.waits = true;
+    key.whole = false;
+    return Run(std::move(call));
+  }
+  const uint64_t left_out = http::BytesLeftOut(key, *reply);
+  if (left_out != 0) return ReadWhole(std::move(call), left_out);
+  http::Response response = http::ResponseFor(key, std::move(*reply));
+  if (response.body.size() < HttpConnection::kSmallResponseBytes) {
+    call->client.Cork();
+    corked_.push_back(&call->client);
+  }
+  Finish(*call, std::move(response));
+}
+
+void HttpServer::ReadWhole(std::unique_ptr<KeyCall> call, uint64_t value_bytes) {
+  HttpConnection& client = call->client;
+  if (call->key.waits) call->key.cache.wait_ms = 0;  // A request waits only once.
+  call->key.waits = false;
+  call->key.whole = true;
+  const uint64_t bytes = 2 * value_bytes;  // It is copied from one buffer to the next.
+  auto read = [this, call = std::move(call), bytes](bool fits) mutable {
+    if (!fits || !call->client.commands()->connected())
+      return Finish(*call, RetryLater("too much is being read from this node at the same time"));
+    call->client.Expect(bytes);
+    Run(std::move(call));
+  };
+  // A value that may never fit must not hold up the others.
+  if (bytes > std::min(CrowdBytesMax() / 2, kAwaitedAnswerBytesMax))
+    return read(CanBufferAnswer(bytes));
+  answers_.Await(client, bytes, std::move(read));
 }
 
 }  // namespace server

@@ -9,6 +9,7 @@
 #include "server/http/protocol/target.h"
 #include "server/platform/config/version.h"
 #include "server/platform/logging/logging.h"
+#include "server/shard/clients/client_ports.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
@@ -79,9 +80,10 @@ HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, 
     held_bytes_ += now - before;
     crowd_bytes_ += CrowdPartOf(now) - CrowdPartOf(before);
   };
+  ports.clients().set_on_flushed([this] { SendCorked(); });
 }
 
-HttpServer::~HttpServer() = default;
+HttpServer::~HttpServer() { ports_.clients().set_on_flushed(nullptr); }
 
 bool HttpServer::Bind() {
   const Settings& settings = home_.settings();
@@ -154,9 +156,22 @@ void HttpServer::Accept(Stream stream, bool encrypted) {
   const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
                                       .address = PeerAddressOf(stream),
                                       .why_no_data = WhyNoData(stream, encrypted)};
-  connections_.push_back(std::make_unique<HttpConnection>(home_.events(), std::move(stream),
-                                                          std::move(session), client, events_));
+  connections_.push_back(std::make_unique<HttpConnection>(
+      home_.events(), ports_.clients(), std::move(stream), std::move(session), client, events_));
   if (!connections_.back()->Start()) connections_.back()->Close();
+}
+
+// No connection is destroyed between its reply and this call, and no reply arrives during it.
+void HttpServer::SendCorked() {
+  SocketBatch* const batch = ports_.clients().batch();
+  if (batch != nullptr && corked_.size() > 1) {
+    for (HttpConnection* connection : corked_) {
+      if (!connection->closed()) connection->SendInBatch();
+    }
+    batch->FinishSending();
+  }
+  for (HttpConnection* connection : corked_) connection->Uncork();
+  corked_.clear();
 }
 
 uint64_t HttpServer::now_ms() const { return home_.events().now_ms(); }

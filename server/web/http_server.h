@@ -56,6 +56,7 @@ class HttpServer {
   void Accept(Stream stream, bool encrypted);
   std::string_view WhyNoData(const Stream& stream, bool encrypted) const;
   void EraseClosed();
+  void SendCorked();
   void OnTick();
   uint64_t now_ms() const;  // The clock of the connections.
   std::optional<http::Response> Refuse(const http::Request& head) const;
@@ -96,8 +97,12 @@ class HttpServer {
   std::optional<http::Response> RefuseKeys(const HttpConnection& client,
                                            const http::Request& head) const;
   void OnKeys(HttpConnection& client, http::Request request, Answer answer);
-  void StartKeys(HttpConnection& client, http::Request request, const Answer& respond);
-  void Run(HttpConnection& client, const http::KeyRequest& key, std::string value, Answer answer);
+  struct KeyCall;
+  void StartKeys(std::unique_ptr<KeyCall> call);
+  void Run(std::unique_ptr<KeyCall> call);
+  void OnReply(std::unique_ptr<KeyCall> call, std::optional<http::Reply> reply);
+  void ReadWhole(std::unique_ptr<KeyCall> call, uint64_t value_bytes);
+  void Finish(const KeyCall& call, http::Response response);
 
   const NodeStatus& node_;
   Probes& probes_;
@@ -113,6 +118,7 @@ class HttpServer {
   size_t crowd_bytes_ = 0;  // The same, but large values count only in part.
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::list<std::unique_ptr<HttpConnection>> connections_;
+  std::vector<HttpConnection*> corked_;
   Timer tick_;
 };
 

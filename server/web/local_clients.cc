@@ -13,7 +13,7 @@ constexpr uint64_t kBorrowWaitMs = 5000;
 
 }  // namespace
 
-void LocalClients::Borrow(HttpConnection& borrower, std::function<void()> start) {
+void LocalClients::Borrow(HttpConnection& borrower, Start start) {
   waiters_.push_back({borrower.handle(), loop_.now_ms() + kBorrowWaitMs, std::move(start)});
   StartWaiters();
 }
@@ -28,7 +28,7 @@ void LocalClients::Return(HttpConnection& borrower) {
 bool LocalClients::Dismiss(const HttpConnection& connection) {
   const auto found = std::ranges::find(waiters_, connection.handle(), &Waiter::connection);
   if (found == waiters_.end()) return false;
-  const std::function<void()> start = std::move(found->start);
+  Start start = std::move(found->start);
   waiters_.erase(found);
   start();
   return true;
@@ -49,7 +49,7 @@ std::unique_ptr<LocalClient> LocalClients::Take(const std::string& address) {
     if (client->connected() && ports_.Reassign(client->connection(), address)) return client;
   }
   if (was_refused_ && !borrowers_.empty()) return nullptr;
-  std::unique_ptr<LocalClient> client = LocalClient::Connect(loop_, ports_, address);
+  std::unique_ptr<LocalClient> client = LocalClient::Connect(ports_, address);
   was_refused_ = client == nullptr;
   return client;
 }
@@ -68,7 +68,7 @@ void LocalClients::StartWaiters() {
         break;
       }
     }
-    const std::function<void()> start = std::move(waiters_.front().start);
+    Start start = std::move(waiters_.front().start);
     waiters_.pop_front();
     if (connection != nullptr) start();
   }

@@ -15,11 +15,13 @@ namespace server {
 
 class LocalClients {
  public:
+  using Start = std::move_only_function<void()>;
+
   LocalClients(EventLoop& loop, ClientPorts& ports) : loop_(loop), ports_(ports) {}
 
   // Calls `start` once, unless the connection is closed first. Its commands() are then set, or null
   // if none became free in time.
-  void Borrow(HttpConnection& borrower, std::function<void()> start);
+  void Borrow(HttpConnection& borrower, Start start);
   // Call it at the end of the request, or before the connection is destroyed.
   void Return(HttpConnection& borrower);
   // Ends the wait of this connection now. Returns false if it does not wait.
@@ -33,7 +35,7 @@ class LocalClients {
   struct Waiter {
     std::shared_ptr<HttpConnection*> connection;
     uint64_t deadline_ms;
-    std::function<void()> start;
+    Start start;
   };
 
   std::unique_ptr<LocalClient> Take(const std::string& address);

@@ -26,7 +26,7 @@ void MemoryQueue::Poll() {
     const bool fits = is_open && fits_(first.bytes);
     if (is_open && !fits && loop_.now_ms() < first.deadline_ms)
       return timer_.After(kHttpMemoryPollMs);
-    const Resume resume = std::move(first.resume);
+    Resume resume = std::move(first.resume);
     waiters_.pop_front();
     if (is_open) resume(fits);
   }

@@ -14,7 +14,7 @@ namespace server {
 class MemoryQueue {
  public:
   using Fits = std::function<bool(uint64_t bytes)>;
-  using Resume = std::function<void(bool fits)>;
+  using Resume = std::move_only_function<void(bool fits)>;
 
   MemoryQueue(EventLoop& loop, Fits fits)
       : loop_(loop), fits_(std::move(fits)), timer_(loop, [this] { Poll(); }) {}

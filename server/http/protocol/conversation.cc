@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/large_string.h"
+
 namespace server::http {
 
 Conversation::Conversation(Handler& handler, const Limits& limits, uint64_t now_ms)
@@ -109,10 +111,10 @@ void Conversation::Abort(int status, const std::string& what, uint64_t now_ms) {
 
 void Conversation::Send(const Response& response) {
   closes_ = response.close || !keeps_alive_ || ended_ || last_;
-  output_ += FormatResponse(response, {.head = is_head_,
-                                       .close = closes_,
-                                       .keep_alive = is_http_1_0_,
-                                       .unix_s = handler_.UnixTime()});
+  base::Append(output_, FormatResponse(response, {.head = is_head_,
+                                                  .close = closes_,
+                                                  .keep_alive = is_http_1_0_,
+                                                  .unix_s = handler_.UnixTime()}));
   request_bytes_ = 0;
   parser_.reset();
   Enter(State::kSending, now_ms_);

@@ -64,6 +64,8 @@ class Conversation {
   bool wants_shutdown() const { return state_ == State::kLingering; }
   bool closed() const { return state_ == State::kClosed; }  // The caller must close the socket.
   bool input_ended() const { return ended_; }
+  bool sends_last_response() const { return closes_; }
+  bool has_read_ahead() const { return !buffer_.empty(); }
   bool idle() const { return state_ == State::kIdle; }
   // Whether the client must act next: send a request, read the response or close.
   bool waits_for_client() const { return state_ != State::kHandling; }

@@ -119,7 +119,9 @@ Response Got(const KeyRequest& request, std::vector<Reply> elements) {
   if (elements.size() < 6 || !IsInteger(elements, 3) || !IsInteger(elements, 4)) {
     return Unexpected();
   }
+  constexpr size_t kUsualHeaders = 6;
   Response response;
+  response.headers.reserve(kUsualHeaders);
   response.headers.push_back({"ETag", Quoted(elements[1].text)});
   AddTtl(elements[3].integer, response);
   if (elements.size() > 6) AddSurrogateKey(elements[6].elements, response);
@@ -271,6 +273,7 @@ constexpr ErrorStatus kErrorStatuses[] = {
     {"CLUSTERDOWN", 503},
     {"LOADING", 503},
     {"TRYAGAIN", 503},
+    {"BUSY", 503},
     {"UNBLOCKED", 503},
     {"ERR max number of clients", 503},
     {"UNCERTAIN", 504},

@@ -1,8 +1,8 @@
 #include "server/http/protocol/message.h"
 
 #include <algorithm>
-#include <cstdio>
-#include <ctime>
+#include <chrono>
+#include <span>
 
 namespace server::http {
 
@@ -97,38 +97,52 @@ Response TextResponse(int status, std::string text) {
 }
 
 std::string FormatDate(int64_t unix_s) {
-  constexpr const char* kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr const char* kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const time_t time = unix_s;
-  tm parts{};
-  gmtime_r(&time, &parts);
-  char text[64];
-  std::snprintf(text, sizeof text, "%s, %02d %s %04d %02d:%02d:%02d GMT", kDays[parts.tm_wday],
-                parts.tm_mday, kMonths[parts.tm_mon], parts.tm_year + 1900, parts.tm_hour,
-                parts.tm_min, parts.tm_sec);
+  constexpr std::string_view kDays[] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
+  constexpr std::string_view kMonths[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                          "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+  const std::chrono::sys_seconds time{std::chrono::seconds(unix_s)};
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss clock(time - day);
+  // Each response needs it, and the library's functions take ten times as long.
+  std::string text = "Ddd, 00 Mmm 0000 00:00:00 GMT";
+  const auto put = [&text](size_t end, int64_t number) {
+    for (; number != 0; number /= 10) text[--end] = static_cast<char>('0' + number % 10);
+  };
+  kDays[std::chrono::weekday(day).c_encoding()].copy(text.data(), 3);
+  put(7, unsigned{date.day()});
+  kMonths[unsigned{date.month()} - 1].copy(&text[8], 3);
+  put(16, int{date.year()});
+  put(19, clock.hours().count());
+  put(22, clock.minutes().count());
+  put(25, clock.seconds().count());
   return text;
 }
 
 std::string FormatResponse(const Response& response, const Delivery& delivery) {
+  constexpr size_t kUsualHeadBytes = 400;
   // RFC 9110 §8.6: these responses carry no Content-Length and no body.
   const bool bodiless = response.status == 204 || response.status == 304 || response.status < 200;
-  std::string out = "HTTP/1.1 " + std::to_string(response.status) + " ";
-  out += ReasonOf(response.status);
-  out += "\r\nDate: " + FormatDate(delivery.unix_s) + "\r\n";
+  std::string out;
+  out.reserve(kUsualHeadBytes + response.body.size());
+  out.append("HTTP/1.1 ").append(std::to_string(response.status)).append(" ");
+  out.append(ReasonOf(response.status))
+      .append("\r\nDate: ")
+      .append(FormatDate(delivery.unix_s))
+      .append("\r\n");
   bool has_tag = false;
   bool has_cache_control = false;
   for (const Header& header : response.headers) {
     has_tag = has_tag || header.name == "ETag";
     has_cache_control = has_cache_control || header.name == "Cache-Control";
-    out += header.name;
-    out += ": ";
-    for (const char c : header.value) out += c == '\r' || c == '\n' || c == '\0' ? ' ' : c;
+    out.append(header.name).append(": ").append(header.value);
+    for (char& c : std::span(out).last(header.value.size()))
+      c = c == '\r' || c == '\n' || c == '\0' ? ' ' : c;
     out += "\r\n";
   }
   if (!bodiless) {
-    out += "Content-Length: " + std::to_string(response.body_bytes.value_or(response.body.size())) +
-           "\r\n";
+    const uint64_t size = response.body_bytes.value_or(response.body.size());
+    out.append("Content-Length: ").append(std::to_string(size)).append("\r\n");
   }
   // A cached response may be stale immediately. An ETag lets the cache revalidate it.
   if (!has_cache_control) {

@@ -55,6 +55,7 @@ ReplyReader::Outcome ReplyReader::Read(size_t& at, int depth, Reply& reply) {
   if (sigil != '*' || *number > kElementsMax || depth == kDepthMax) return Outcome::kBroken;
   if (*number < 0) return Outcome::kReply;
   reply.kind = Reply::Kind::kArray;
+  reply.elements.reserve(static_cast<size_t>(*number));
   for (int64_t i = 0; i < *number; ++i) {
     const Outcome outcome = Read(at, depth + 1, reply.elements.emplace_back());
     if (outcome != Outcome::kReply) return outcome;

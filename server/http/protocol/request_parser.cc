@@ -109,6 +109,8 @@ class RequestParser::Beast final : public beast::http::basic_parser<true> {
 
 RequestParser::RequestParser(const Limits& limits)
     : head_bytes_max_(limits.head_bytes_max), beast_(std::make_unique<Beast>(*this)) {
+  constexpr size_t kUsualHeaders = 6;
+  request_.headers.reserve(kUsualHeaders);
   beast_->header_limit(UINT32_MAX);  // It would count only the lines that are not yet consumed.
   beast_->body_limit(limits.body_bytes_max);
 }

@@ -56,6 +56,7 @@ class Socket {
   // Starts reading into `buffer`, which the sockets of a loop may share. Returns false on failure.
   // With a `batch`, which must always be the same, small inputs are received through it.
   bool Read(std::span<char> buffer, SocketBatch* batch = nullptr);
+  void ReplaceBuffer(std::span<char> buffer) { buffer_ = BufferOf({buffer.data(), buffer.size()}); }
   // Bytes that have already been read are still delivered.
   void StopReading();
   // Reads once without the event loop and delivers the bytes. Only the loop reports a disconnect.

@@ -13,9 +13,6 @@ namespace server {
 
 using Stream = Handle<uv_stream_t>;
 
-// Returns two Unix streams that are connected to each other, or nullopt if the system refuses.
-std::optional<std::pair<Stream, Stream>> MakeStreamPair(EventLoop& loop);
-
 int FileDescriptorOf(const Stream& stream);
 // Sends a short text if the stream takes it at once. For refusing a connection.
 void SendAndForget(const Stream& stream, std::string_view text);

@@ -85,11 +85,17 @@ bool ClientPorts::Close() {
   return listeners_.empty();
 }
 
-std::optional<uint64_t> ClientPorts::AcceptLocal(Stream stream, const std::string& address) {
-  if (!Accept(std::move(stream),
-              {.address = address, .local_address = address, .unix_socket = true, .http = true}))
+std::optional<uint64_t> ClientPorts::AcceptLocal(std::shared_ptr<LocalStream> stream,
+                                                 const std::string& address) {
+  loop_.UpdateTime();
+  loop_.stats().connections_received.Add();
+  if (!loop_.shared().clients.Admit()) {
+    loop_.stats().connections_rejected.Add();
     return std::nullopt;
-  return clients_.newest();
+  }
+  return clients_.Add(
+      std::move(stream),
+      {.address = address, .local_address = address, .unix_socket = true, .http = true});
 }
 
 bool ClientPorts::Reassign(uint64_t connection, const std::string& address) {
@@ -98,19 +104,19 @@ bool ClientPorts::Reassign(uint64_t connection, const std::string& address) {
   return session != nullptr;
 }
 
-bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
+void ClientPorts::Accept(Stream stream, ClientOrigin origin) {
   loop_.UpdateTime();
   loop_.stats().connections_received.Add();
   LimitWindows();  // The limit may be new.
   if (origin.sentinel && !ServesAsSentinel()) {
     loop_.stats().connections_rejected.Add();
-    return false;
+    return;
   }
   if (const std::string_view refusal = Admit(stream, origin); !refusal.empty()) {
     loop_.stats().connections_rejected.Add();
     // A TLS client cannot be told before the handshake.
     if (!origin.encrypted) SendAndForget(stream, refusal);
-    return false;
+    return;
   }
   if (!origin.unix_socket) {
     SetNoDelay(stream);
@@ -119,7 +125,7 @@ bool ClientPorts::Accept(Stream stream, ClientOrigin origin) {
     origin.address = PeerAddressOf(stream);
     origin.local_address = LocalAddressOf(stream);
   }
-  return clients_.Add(std::move(stream), std::move(origin));
+  clients_.Add(std::move(stream), std::move(origin));
 }
 
 // Lettuce and Redisson ask only the first Sentinel that completes their handshake. A node that has

@@ -26,16 +26,18 @@ class ClientPorts {
   // Begins to close the ports, and returns whether all are closed. See Listener::Close.
   bool Close();
 
-  // Serves a stream whose other end is in this process, on behalf of the HTTP client at `address`.
+  // Serves a client on this thread, on behalf of the HTTP client at `address`.
   // Returns its connection, or nullopt if there are too many clients.
-  std::optional<uint64_t> AcceptLocal(Stream stream, const std::string& address);
+  std::optional<uint64_t> AcceptLocal(std::shared_ptr<LocalStream> stream,
+                                      const std::string& address);
   // That connection now serves another HTTP client. Returns false if it has been closed.
   bool Reassign(uint64_t connection, const std::string& address);
+  Clients& clients() { return clients_; }
 
  private:
   bool BindPort(int64_t port, const ClientOrigin& origin);
   void LimitWindows();
-  bool Accept(Stream stream, ClientOrigin origin);
+  void Accept(Stream stream, ClientOrigin origin);
   bool ServesAsSentinel() const;
   std::string_view Admit(const Stream& stream, const ClientOrigin& origin);
 

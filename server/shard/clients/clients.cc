@@ -50,23 +50,37 @@ Clients::Clients(ShardLoop& loop, HostTable& hosts, const SessionContext& contex
       context_(context),
       events_(std::move(events)),
       batch_(OpenBatch(loop)),
-      lending_(loop, hosts, connections_) {}
+      lending_(loop, hosts, draining_) {}
 
-bool Clients::Add(Stream stream, ClientOrigin origin) {
+void Clients::Add(Stream stream, ClientOrigin origin) {
   origin.file_descriptor = FileDescriptorOf(stream);
   std::unique_ptr<TlsSession> tls = origin.encrypted ? loop_.tls()->AcceptClient() : nullptr;
+  Connection& connection = MakeConnection(std::move(origin));
+  connection.Attach(std::move(stream), std::move(tls));
+  Start(connection);
+}
+
+uint64_t Clients::Add(std::shared_ptr<LocalStream> stream, ClientOrigin origin) {
+  Connection& connection = MakeConnection(std::move(origin));
+  connection.Attach(std::move(stream));
+  Start(connection);
+  return connection.session().address.connection;
+}
+
+Connection& Clients::MakeConnection(ClientOrigin origin) {
   const uint64_t tag = loop_.state().clustered() && loop_.settings().forwards()
                            ? ClientTagOfNode(loop_.state().topology->self)
                            : 0;
-  Connection& connection = connections_.Add([&](uint64_t number) {
-    newest_ = number;
+  return connections_.Add([&](uint64_t number) {
     const ClientAddress address{loop_.index(), number};
     ClientSession::Identity identity{loop_.shared().clients.Add(address, tag), address,
                                      std::move(origin)};
     return std::make_unique<Connection>(loop_, batch_.get(), context_, std::move(identity),
-                                        std::move(stream), std::move(tls), throttled_, draining_,
-                                        lending_);
+                                        throttled_, lending_);
   });
+}
+
+void Clients::Start(Connection& connection) {
   loop_.stats().connections.Add();
   if (socket_share_bytes_ != 0) connection.LimitBuffers(socket_share_bytes_);
   connection.Start();
@@ -82,7 +96,6 @@ bool Clients::Add(Stream stream, ClientOrigin origin) {
     connection.session().Push("-OOM The server lacks the memory for another client\r\n");
     connection.session().CloseAfterReply();
   }
-  return !connection.session().status().closed();
 }
 
 // A container pays for the kernel's buffers, and they fill faster than a cache can evict.
@@ -170,10 +183,11 @@ void Clients::Flush() {
     Connection* const connection = connections_.Find(active_[i]);
     if (connection == nullptr) continue;
     connection->Flush();
-    lending_.Consider(*connection);
+    connection->LendIfWanted();
   }
-  lending_.Flush();
   active_.clear();
+  if (on_flushed_) on_flushed_();
+  lending_.Flush();
   connections_.FreeRemoved();
 }
 

@@ -27,9 +27,17 @@ class Clients final : public SessionOwner, public ClientsApi {
 
   bool uses_io_uring() const { return batch_ && batch_->active(); }
 
-  // ClientRegistry has admitted the client. Returns false if the stream cannot be read.
-  bool Add(Stream stream, ClientOrigin origin);
-  uint64_t newest() const { return newest_; }  // The connection that was added last.
+  // ClientRegistry has admitted the client.
+  void Add(Stream stream, ClientOrigin origin);
+  // The same for a client on this thread. Returns its connection.
+  uint64_t Add(std::shared_ptr<LocalStream> stream, ClientOrigin origin);
+
+  // HTTP's sockets use these too.
+  Lending& lending() { return lending_; }
+  SocketBatch* batch() { return batch_.get(); }  // Null without io_uring.
+  // Flush calls it after the local clients have got their replies.
+  void set_on_flushed(std::function<void()> on_flushed) { on_flushed_ = std::move(on_flushed); }
+
   ClientSession* Find(uint64_t connection) const;
   // `visit` may close sessions.
   void ForEach(base::FunctionRef<void(ClientSession&)> visit) const;
@@ -86,6 +94,8 @@ class Clients final : public SessionOwner, public ClientsApi {
                       std::string_view source) override;
 
  private:
+  Connection& MakeConnection(ClientOrigin origin);
+  void Start(Connection& connection);
   void ResumePaused();
   void RunSlices();
   void LimitSockets();
@@ -113,11 +123,11 @@ class Clients final : public SessionOwner, public ClientsApi {
   ShardLoop& loop_;
   const SessionContext& context_;
   const Events events_;
+  std::function<void()> on_flushed_;
   const std::unique_ptr<SocketBatch> batch_;  // Null without io_uring.
   DrainingSockets draining_{loop_.events()};
   SlotTable<Connection> connections_;
   Lending lending_;
-  uint64_t newest_ = 0;
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
   std::vector<uint64_t> yielded_;

@@ -1,29 +1,35 @@
 #include "server/shard/clients/connection.h"
 
 #include <algorithm>
-#include <cassert>
 #include <optional>
+#include <string>
 
-#include "base/little_endian.h"
 #include "server/client/user_checks.h"
 
 namespace server {
 
 Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
-                       ClientSession::Identity identity, Stream stream,
-                       std::unique_ptr<TlsSession> tls, std::deque<uint64_t>& throttled,
-                       DrainingSockets& draining, Lending& lending)
+                       ClientSession::Identity identity, std::deque<uint64_t>& throttled,
+                       Lending& lending)
     : loop_(loop),
       batch_(batch),
-      socket_(std::make_unique<Socket>(std::move(stream), std::move(tls), *this)),
+      owner_(context.owner),
       all_throttled_(throttled),
-      draining_(draining),
-      lending_(lending),
+      loan_(lending, *this),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
 
-void Connection::Start() {
+void Connection::Attach(Stream stream, std::unique_ptr<TlsSession> tls) {
+  socket_ = std::make_unique<Socket>(std::move(stream), std::move(tls), *this);
   socket_->PaceHandshake(loop_.events(), SetupKind::kClientHandshake);
+}
+
+void Connection::Attach(std::shared_ptr<LocalStream> stream) {
+  local_ = std::move(stream);
+  local_->set_session(&session_);
+}
+
+void Connection::Start() {
   UpdateReading();
   if (!reading_) session_.Close();
 }
@@ -42,6 +48,18 @@ void Connection::Receive(std::string_view bytes) {
       !std::exchange(throttled_, true))
     all_throttled_.push_back(session_.address.connection);
   UpdateReading();
+}
+
+// A large request arrives in pieces, as from a socket, so that the session can pause it.
+void Connection::ReceiveLocally() {
+  constexpr int kReadsMax = 32;  // Then other clients are served.
+  for (int reads = 0; local_ && reading_ && local_->is_readable(); ++reads) {
+    if (local_->closed()) return OnEnded(Socket::End::kBroken);
+    if (reads == kReadsMax) return owner_.OnYielded(session_.address.connection);
+    const std::string_view piece = local_->unread().substr(0, read_bytes());
+    OnReceived(piece);
+    if (local_) local_->Consume(piece.size());
+  }
 }
 
 void Connection::EndThrottle() {
@@ -64,111 +82,62 @@ bool Connection::IsOrdinary() const {
   return !session_.status().Has(Hold::kBlocked) && !gets_messages && !session_.is_replica();
 }
 
-bool Connection::IsLendable() const {
+void Connection::LendIfWanted() {
+  if (!socket_ || !loan_.IsWanted()) return;
   const SessionStatus& status = session_.status();
-  return socket_ && socket_->MayLend() && loop_.monotonic_ms() >= lendable_ms_ && !postponed_ &&
-         !session_.sending() && !status.ended() && !status.input_ended() && !session_.origin.http &&
-         IsOrdinary() && IsTrusted(loop_.state(), session_);
-}
-
-void Connection::Lend(BlockPort& port) {
-  std::string loan;
-  base::PutInteger(socket_->Lend(), loan);
+  if (!socket_->MayLend() || session_.sending() || status.ended() || status.input_ended() ||
+      !IsOrdinary() || !IsTrusted(loop_.state(), session_))
+    return;
   reading_ = false;
-  port_ = &port;
-  port.Add(session_.address.connection, IoBlock::Kind::kLend, loan);
-}
-
-void Connection::Recall() {
-  if (port_ == nullptr || is_recalled_) return;
-  is_recalled_ = true;
-  port_->Add(session_.address.connection, IoBlock::Kind::kRecall);
-}
-
-// A client that alternates small and large values would otherwise change threads with each.
-void Connection::RecallForAWhile() {
-  constexpr uint64_t kWhileMs = 2000;
-  lendable_ms_ = loop_.monotonic_ms() + kWhileMs;
-  Recall();
+  loan_.Begin(*socket_);
 }
 
 // A session that wants no input stays lent as long as its client sends none.
 void Connection::OnLentInput(std::string_view bytes) {
-  loop_.stats().lent_reads.Add();
-  if (throttled_ || !session_.wants_input()) RecallForAWhile();
-  if (!MustPostpone()) return Receive(bytes);
-  postponed_->input += bytes;
+  if (throttled_ || !session_.wants_input()) loan_.RecallForAWhile();
+  Receive(bytes);
 }
 
-void Connection::OnStopped(std::optional<Socket::End> end) {
-  RecallForAWhile();
-  if (!end) return;
-  if (!MustPostpone()) return OnEnded(*end);
-  postponed_->end = end;
-}
-
-void Connection::OnReturned(std::string_view unsent) {
-  assert(is_recalled_);
-  port_ = nullptr;
-  is_recalled_ = false;
-  socket_->TakeBack(unsent);
+void Connection::OnMayContinue() {
   session_.Resume();
   UpdateReading();
 }
 
-bool Connection::MustPostpone() {
-  if (session_.running() && !postponed_) postponed_ = std::make_unique<Postponed>();
-  return postponed_ != nullptr;
-}
-
-// The input may start another long script, and its end must still come last.
-void Connection::DeliverPostponed() {
-  while (socket_ && !postponed_->input.empty()) OnReceived(std::exchange(postponed_->input, {}));
-  const std::optional<Socket::End> end = std::exchange(postponed_, nullptr)->end;
-  if (socket_ && end) OnEnded(*end);
-}
-
-void Connection::SendThroughPort() {
+void Connection::SendThroughLoan() {
   const ClientSession::Output output = session_.Take();
   const size_t bytes_max = std::min(read_bytes(), socket_->piece_bytes());
-  if (output.close) return CloseLentSocket(output.bytes);
-  if (is_recalled_) return;
+  if (output.close) return CloseSocket(output.bytes);
   if (output.bytes.size() > bytes_max || output.continues || !IsOrdinary())
-    return RecallForAWhile();
-  if (output.bytes.empty()) return;
-  if (port_->is_full()) return lending_.AwaitRoom(session_.address.connection);
-  port_->Add(session_.address.connection, IoBlock::Kind::kOutput, output.bytes);
-  loop_.stats().lent_writes.Add();
-  session_.OnSent(output.bytes.size());
+    return loan_.RecallForAWhile();
+  if (!output.bytes.empty() && loan_.Send(output.bytes)) session_.OnSent(output.bytes.size());
 }
 
-void Connection::CloseLentSocket(std::string_view last_output) {
-  constexpr size_t kLastBytesMax = 1 << 20;  // One attempt would hardly send more.
-  Recall();
-  port_->Flush();  // The iteration may have flushed already.
-  lending_.AwaitReturn(
-      session_.address.connection,
-      [socket = std::move(socket_), &draining = draining_, drains = Drains(),
-       last = std::string(last_output.substr(0, kLastBytesMax))](std::string_view unsent) mutable {
-        socket->TakeBack(unsent);
-        if (!last.empty()) (void)socket->TryWrite(last);
-        if (drains) draining.Close(std::move(socket));
-      });
+// Another client's command may close the session, so the end is reported later.
+bool Connection::SendLocally() {
+  const ClientSession::Output output = session_.Take();
+  if (output.close) {
+    local_->set_session(nullptr);
+    loop_.Defer(
+        [stream = std::move(local_), last = std::string(output.bytes)] { stream->End(last); });
+    return false;
+  }
+  local_->Deliver(output.bytes);
+  if (!output.bytes.empty()) session_.OnSent(output.bytes.size());
+  return output.continues;
 }
 
 void Connection::SendInBatch() {
-  if (!socket_ || port_ != nullptr) return;
+  if (!socket_ || loan_.active()) return;
   const ClientSession::Output output = session_.Take();
   if (!output.bytes.empty()) batch_->Send(*socket_, output.bytes);
 }
 
 void Connection::Flush() {
+  if (local_ && !session_.status().closed()) ReceiveLocally();
   flush_scheduled_ = false;
-  if (postponed_ && !session_.running() && !session_.status().closed()) [[unlikely]]
-    DeliverPostponed();
   constexpr int kWritesMax = 4;  // Then other clients are served.
-  for (int writes = 1; socket_ && Send() && writes < kWritesMax;) ++writes;
-  if (!socket_) return;
+  for (int writes = 1; is_open() && Send() && writes < kWritesMax;) ++writes;
+  if (!is_open()) return;
   if (session_.has_backlog()) loop_.UpdateTime();
   loop_.CatchUpTime();  // The last flush may have run a slow command.
   session_.Continue();
@@ -185,15 +154,20 @@ void Connection::SendEarly() {
 
 // Returns true if the session and the socket are ready for another piece.
 bool Connection::Send() {
-  if (port_ != nullptr) {
-    SendThroughPort();
+  if (local_) return SendLocally();
+  if (loan_.active()) {
+    SendThroughLoan();
     return false;
   }
   const ClientSession::Output output = session_.Take();
   const std::optional<size_t> sent = output.bytes.empty() ? 0 : socket_->TryWrite(output.bytes);
   if (sent && *sent > 0) session_.OnSent(*sent);
-  if (output.close || !sent) {
-    output.close ? CloseSocket() : session_.OnOutputFailed();
+  if (output.close) {
+    CloseSocket({});
+    return false;
+  }
+  if (!sent) {
+    session_.OnOutputFailed();
     return false;
   }
   if (*sent == output.bytes.size()) return output.continues;
@@ -205,13 +179,10 @@ bool Connection::Send() {
 
 // A client that is closed for a limit, or in the middle of its output, has lost replies anyway. It
 // may never read, and must learn at once that it is closed.
-bool Connection::Drains() const {
-  return session_.status().reason().kind != CloseReason::Kind::kLimit && !session_.sending();
-}
-
-void Connection::CloseSocket() {
-  std::unique_ptr<Socket> socket = std::move(socket_);
-  if (Drains()) draining_.Close(std::move(socket));
+void Connection::CloseSocket(std::string_view last_output) {
+  const bool drains =
+      session_.status().reason().kind != CloseReason::Kind::kLimit && !session_.sending();
+  loan_.Close(std::move(socket_), last_output, drains);
 }
 
 // The socket gets a copy of a few bytes only, because other clients may share the rest.
@@ -237,8 +208,8 @@ void Connection::LimitBuffers(size_t share_bytes) {
   // With a larger share the kernel tunes the buffer, which a distant sender needs.
   constexpr size_t kTunedShareBytes = 2 << 20;
   share_bytes_ = share_bytes;
-  if (!socket_ || session_.origin.http) return;
-  Recall();  // The loan has the old size.
+  if (!socket_) return;
+  loan_.Recall();  // The loan has the old size.
   if (reading_) {
     socket_->StopReading();
     reading_ = false;
@@ -256,16 +227,19 @@ size_t Connection::read_bytes() const {
 }
 
 size_t Connection::SendNow(std::span<const std::string_view> parts) {
-  if (!socket_ || port_ != nullptr || session_.sending()) return 0;
+  if (!socket_ || loan_.active() || session_.sending()) return 0;
   const size_t sent = socket_->TryWriteParts(parts);
   if (sent > 0) session_.CountSent(sent);
   return sent;
 }
 
 void Connection::UpdateReading() {
-  if (!socket_ || port_ != nullptr || postponed_) return;
+  if (!is_open() || loan_.active()) return;
   if ((session_.wants_input() && !throttled_) == reading_) return;
-  if (reading_) {
+  if (local_) {
+    reading_ = !reading_;
+    if (reading_ && local_->is_readable()) owner_.OnYielded(session_.address.connection);
+  } else if (reading_) {
     socket_->StopReading();
     reading_ = false;
   } else {
@@ -289,7 +263,11 @@ void Connection::OnSecond() {
 
 void Connection::CloseIfSilent(int64_t silent_ms) {
   if (session_.owes_replies() || loop_.state().time.wall_ms - received_ms_ < silent_ms) return;
-  if (port_ != nullptr) return RecallForAWhile();
+  if (loan_.active()) return RecallForAWhile();
+  if (local_) {
+    if (!local_->is_readable()) session_.CloseAfterReply();
+    return;
+  }
   // A delayed event loop may not have read the client's last bytes yet.
   if (!socket_->HasUnreadInput() && !socket_->HasQueuedOutput()) session_.CloseAfterReply();
 }

@@ -4,32 +4,32 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <optional>
 #include <span>
-#include <string>
 #include <string_view>
 #include <utility>
 
 #include "server/client/client_session.h"
-#include "server/platform/io/draining_sockets.h"
 #include "server/platform/io/socket.h"
 #include "server/platform/io/socket_batch.h"
 #include "server/platform/io/stream.h"
-#include "server/shard/clients/lending.h"
+#include "server/shard/clients/loan.h"
+#include "server/shard/clients/local_stream.h"
 #include "server/shard/shard_loop.h"
 
 namespace server {
 
-class Connection final : public Socket::User {
+class Connection final : public Loan::Client {
  public:
-  // `batch` is null without io_uring, and `tls` for a plain connection. A connection that stops
-  // reading for lack of memory adds its number to `throttled`.
+  // `batch` is null without io_uring. A connection that stops reading for lack of memory adds its
+  // number to `throttled`.
   Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext& context,
-             ClientSession::Identity identity, Stream stream, std::unique_ptr<TlsSession> tls,
-             std::deque<uint64_t>& throttled, DrainingSockets& draining, Lending& lending);
+             ClientSession::Identity identity, std::deque<uint64_t>& throttled, Lending& lending);
 
   ClientSession& session() { return session_; }
 
+  // Call one of these, and then Start. `tls` is null for a plain connection.
+  void Attach(Stream stream, std::unique_ptr<TlsSession> tls);
+  void Attach(std::shared_ptr<LocalStream> stream);
   void Start();
   // Returns false if a Flush is scheduled already.
   bool ScheduleFlush() { return !std::exchange(flush_scheduled_, true); }
@@ -51,63 +51,39 @@ class Connection final : public Socket::User {
   // is closed only when it is unlikely to be sending.
   void CloseIfSilent(int64_t silent_ms);
   // A lent connection may have some.
-  bool HasUnsentOutput() const {
-    return socket_ && (port_ != nullptr || socket_->HasUnsentOutput());
-  }
-
-  // For Lending.
-  void Prefetch() const {
-    for (size_t at = 0; at < sizeof *this; at += 64)
-      __builtin_prefetch(reinterpret_cast<const char*>(this) + at, /*rw=*/1);
-  }
-  // Returns whether it is the first call in that period.
-  bool NoteActivity(uint64_t period) { return std::exchange(active_period_, period) != period; }
-  bool MayLend() const { return port_ == nullptr && IsLendable(); }
-  void Lend(BlockPort& port);
-  const BlockPort* port() const { return port_; }  // Null unless it is lent.
-  void Recall();                                   // Its output waits until OnReturned.
-  void RecallForAWhile();
-  void OnLentInput(std::string_view bytes);
-  void OnStopped(std::optional<Socket::End> end);
-  void OnReturned(std::string_view unsent);
+  bool HasUnsentOutput() const { return socket_ && (loan_.active() || socket_->HasUnsentOutput()); }
+  void LendIfWanted();  // After Flush. No command may be running.
+  void RecallForAWhile() { loan_.RecallForAWhile(); }
 
  private:
-  // What an I/O thread has passed on while the session was running a long script.
-  struct Postponed {
-    std::string input;
-    std::optional<Socket::End> end;
-  };
-
   void OnReceived(std::string_view bytes) override;
-  void Receive(std::string_view bytes);
-  bool IsOrdinary() const;
-  bool IsLendable() const;
-  bool MustPostpone();
-  void DeliverPostponed();
-  void SendThroughPort();
-  void CloseLentSocket(std::string_view last_output);
-  bool Drains() const;
   void OnEnded(Socket::End end) override;
   void OnBatchSent(size_t size) override { session_.OnSent(size); }
+  void OnLentInput(std::string_view bytes) override;
+  void OnMayContinue() override;
+  bool IsServedDuringScript() const override { return !session_.running(); }
+
+  bool is_open() const { return socket_ || local_; }
+  void Receive(std::string_view bytes);
+  void ReceiveLocally();
+  bool IsOrdinary() const;
   bool Send();
-  void CloseSocket();
+  void SendThroughLoan();
+  bool SendLocally();
+  void CloseSocket(std::string_view last_output);
   void AwaitSocket();
   void SendRest();
   void UpdateReading();
 
   ShardLoop& loop_;
   SocketBatch* const batch_;
-  std::unique_ptr<Socket> socket_;  // Null once closed.
+  SessionOwner& owner_;
+  std::unique_ptr<Socket> socket_;  // It has one of these two until it is closed.
+  std::shared_ptr<LocalStream> local_;
   std::deque<uint64_t>& all_throttled_;
-  DrainingSockets& draining_;
-  Lending& lending_;
-  BlockPort* port_ = nullptr;
-  std::unique_ptr<Postponed> postponed_;
-  uint64_t lendable_ms_ = 0;  // It is not lent before.
-  uint64_t active_period_ = 0;
+  Loan loan_;
   int64_t received_ms_;
   size_t share_bytes_ = 0;
-  bool is_recalled_ = false;
   bool throttled_ = false;
   bool reading_ = false;
   bool flush_scheduled_ = false;

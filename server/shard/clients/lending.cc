@@ -1,14 +1,13 @@
 #include "server/shard/clients/lending.h"
 
 #include <algorithm>
-#include <cassert>
 
-#include "server/shard/clients/connection.h"
+#include "server/shard/clients/loan.h"
 
 namespace server {
 
-Lending::Lending(ShardLoop& loop, HostTable& hosts, SlotTable<Connection>& connections)
-    : loop_(loop), connections_(connections), hints_(hosts) {
+Lending::Lending(ShardLoop& loop, HostTable& hosts, DrainingSockets& draining)
+    : loop_(loop), draining_(draining), hints_(hosts) {
   const auto receive = [this](std::unique_ptr<IoBlock> block) {
     arrived_.push_back(std::move(block));
   };
@@ -18,12 +17,10 @@ Lending::Lending(ShardLoop& loop, HostTable& hosts, SlotTable<Connection>& conne
 
 void Lending::Deliver(const RunQueue& queue) {
   DeliverRest();
-  if (arrived_.empty()) return;
+  if (!has_work()) return;
   loop_.UpdateTime();
-  // Their replies go before those of the new commands.
-  for (const uint64_t number : std::exchange(awaiting_room_, {})) {
-    if (Connection* connection = connections_.Find(number)) connection->session().Resume();
-  }
+  AnnounceRoom();  // Those replies go before the ones to the new commands.
+  if (!loop_.state().busy_with) DeliverPostponed();
   // A block waits for the next iteration more cheaply than its sessions would in the queue. But
   // they must join a queue that exists, and a long script must not hold them up.
   const uint64_t end_ns = loop_.state().monotonic_ns + RunQueue::kIterationNs / 2;
@@ -40,6 +37,33 @@ void Lending::Deliver(const RunQueue& queue) {
   }
 }
 
+bool Lending::IsServedNow(const Slot& slot) const {
+  return !loop_.state().busy_with || slot.loan == nullptr ||
+         slot.loan->client_.IsServedDuringScript();
+}
+
+void Lending::AnnounceRoom() {
+  for (const uint64_t number : std::exchange(awaiting_room_, {})) {
+    Loan* const loan = slots_[number].loan;
+    if (loan == nullptr) continue;
+    if (IsServedNow(slots_[number])) {
+      loan->client_.OnMayContinue();
+    } else {
+      loan->Recall();
+    }
+  }
+}
+
+// A part may start another long script, which adds to the queue.
+void Lending::DeliverPostponed() {
+  for (size_t count = postponed_.size(); count > 0; --count) {
+    const Postponed first = std::move(postponed_.front());
+    postponed_.pop_front();
+    --slots_[first.part.connection].postponed;
+    DeliverPart(first.part, first.bytes);
+  }
+}
+
 void Lending::DeliverRest() {
   while (!rest_.empty()) {
     const IoBlock::Part& part = rest_.front();
@@ -47,34 +71,52 @@ void Lending::DeliverRest() {
     hints_.Advance(part.hints_end);
     if (!rest_.empty()) {
       storage::PrefetchLine(block_->BytesOf(rest_.front()).data());
-      if (const Connection* next = connections_.Find(rest_.front().connection)) next->Prefetch();
+      const std::span<const std::byte> next = slots_[rest_.front().connection].memory;
+      for (size_t at = 0; at < next.size(); at += 64) __builtin_prefetch(&next[at], /*rw=*/1);
     }
-    DeliverPart(part, block_->BytesOf(part));
+    Slot& slot = slots_[part.connection];
+    if (slot.postponed == 0 && IsServedNow(slot)) {
+      DeliverPart(part, block_->BytesOf(part));
+    } else {
+      ++slot.postponed;
+      postponed_.emplace_back(part, std::string(block_->BytesOf(part)));
+    }
   }
 }
 
 void Lending::DeliverPart(const IoBlock::Part& part, std::string_view bytes) {
-  Connection* const connection = connections_.Find(part.connection);
+  Loan* const loan = slots_[part.connection].loan;
   if (part.kind == IoBlock::Kind::kReturned) {
-    if (auto closed = closed_.extract(part.connection)) return closed.mapped()(bytes);
-    assert(connection != nullptr);
-    return connection->OnReturned(bytes);
+    slots_[part.connection] = {};
+    free_.push_back(part.connection);
+    if (loan != nullptr) return loan->OnReturned(bytes);
+    return closed_.extract(part.connection).mapped()(bytes);
   }
-  if (connection == nullptr) return;
-  if (part.kind == IoBlock::Kind::kStopped) return connection->OnStopped(part.end);
+  if (loan == nullptr) return;
+  if (part.kind == IoBlock::Kind::kStopped) return loan->OnStopped(part.end);
   loop_.CatchUpTime();
-  connection->OnLentInput(bytes);
+  loop_.stats().lent_reads.Add();
+  loan->client_.OnLentInput(bytes);
 }
 
-void Lending::LendIfWanted(Connection& connection) {
-  if (connection.NoteActivity(period_)) ++active_clients_;
-  if (count_ != 0 && connection.MayLend())
-    connection.Lend(*PortFor(connection.session().address.connection));
+uint64_t Lending::Add(Loan& loan) {
+  if (free_.empty()) {
+    free_.push_back(slots_.size());
+    slots_.emplace_back();
+  }
+  const uint64_t number = free_.back();
+  free_.pop_back();
+  slots_[number] = {.loan = &loan, .memory = loan.memory_};
+  return number;
 }
 
-BlockPort* Lending::PortFor(uint64_t connection) {
-  return count_ == 0 ? nullptr
-                     : &threads_[SlotTable<Connection>::SlotOf(connection) % count_].port();
+BlockPort* Lending::PortFor(uint64_t number) {
+  return count_ == 0 ? nullptr : &threads_[number % count_].port();
+}
+
+void Lending::AwaitReturn(uint64_t number, OnReturned on_returned) {
+  slots_[number].loan = nullptr;
+  closed_.emplace(number, std::move(on_returned));
 }
 
 void Lending::Flush() {
@@ -115,9 +157,10 @@ void Lending::SetCount(size_t count) {
   if (count_ == started) return;
   count_ = started;
   loop_.stats().io_threads.Set(count_);
-  connections_.ForEach([this](Connection& connection) {
-    if (connection.port() != PortFor(connection.session().address.connection)) connection.Recall();
-  });
+  for (const Slot& slot : slots_) {
+    if (slot.loan != nullptr && slot.loan->port_ != PortFor(slot.loan->number_))
+      slot.loan->Recall();
+  }
 }
 
 }  // namespace server

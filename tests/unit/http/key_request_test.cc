@@ -304,6 +304,7 @@ TEST_CASE("http data: errors keep their meaning: not done, not known, not allowe
   const KeyRequest put{.method = Method::kPut};
   const auto of = [&](const std::string& error) { return ResponseFor(put, Error(error)); };
   CHECK(of("CLUSTERDOWN no leader").status == 503);
+  CHECK(of("BUSY Redis is busy running a script").status == 503);
   CHECK(HeaderOf(of("TRYAGAIN x"), "Retry-After") == "1");
   CHECK(of("UNCERTAIN x").status == 504);
   CHECK(of("OOM x").status == 507);

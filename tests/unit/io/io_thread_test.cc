@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/little_endian.h"
+#include "tests/unit/io/stream_pair.h"
 
 namespace server {
 namespace {

@@ -9,6 +9,7 @@
 #include "server/platform/io/socket.h"
 #include "server/platform/io/tls_context.h"
 #include "tests/harness/tls/files.h"
+#include "tests/unit/io/stream_pair.h"
 
 namespace server {
 namespace {

@@ -20,6 +20,7 @@
 
 #include "server/platform/io/socket.h"
 #include "tests/harness/skip.h"
+#include "tests/unit/io/stream_pair.h"
 
 namespace server {
 namespace {
