@@ -48,15 +48,22 @@ Status PendingFile::Create(const std::string& folder) {
 }
 
 Status PendingFile::Append(std::string_view bytes) {
-  constexpr size_t kSyncBytes = 2 << 20;
+  constexpr off_t kStepBytes = 2 << 20;
   if (Status status = WriteAll(descriptor_, bytes, folder_); !status) return status;
-  unsynced_bytes_ += bytes.size();
-  if (unsynced_bytes_ < kSyncBytes) return {};
-  unsynced_bytes_ = 0;
-  return fdatasync(descriptor_) == 0 ? Status() : SystemFailure("sync a file in", folder_);
+  size_ += std::ssize(bytes);
+  if (size_ - started_size_ < kStepBytes) return {};
+  // Completes the earlier steps, and starts this one. A length of 0 means all.
+  constexpr unsigned kComplete =
+      SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+  if (sync_file_range(descriptor_, 0, started_size_, kComplete) != 0 ||
+      sync_file_range(descriptor_, started_size_, 0, SYNC_FILE_RANGE_WRITE) != 0)
+    return SystemFailure("sync a file in", folder_);
+  started_size_ = size_;
+  return {};
 }
 
 Status PendingFile::Clear() {
+  size_ = started_size_ = 0;
   if (ftruncate(descriptor_, 0) != 0 || lseek(descriptor_, 0, SEEK_SET) != 0)
     return SystemFailure("empty a file in", folder_);
   return {};

@@ -1,6 +1,8 @@
 // A file that gets its name only when it is complete and on disk. Only its owner can read it.
 #pragma once
 
+#include <sys/types.h>
+
 #include <string>
 #include <string_view>
 
@@ -29,7 +31,7 @@ class PendingFile {
 
   // The file has no name if the file system allows it, so that even a kill leaves nothing behind.
   Status Create(const std::string& folder);
-  // Syncs in small steps, because one large sync would stall a server's log on the same disk.
+  // Writes to disk in small steps, because one large sync would stall a log on the same disk.
   Status Append(std::string_view bytes);
   Status Clear();
   // Syncs the file, and replaces `path`, which must be in the file's folder.
@@ -40,7 +42,8 @@ class PendingFile {
 
  private:
   int descriptor_ = -1;
-  size_t unsynced_bytes_ = 0;
+  off_t size_ = 0;
+  off_t started_size_ = 0;  // The part that is on its way to the disk, or there.
   std::string folder_;
   std::string temporary_path_;  // Empty while the file has no name.
 };

@@ -5,6 +5,7 @@
 
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/counted_reader.h"
+#include "storage/checkpoint/read_ahead.h"
 #include "storage/checkpoint/tiering/spill.h"
 #include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/failpoint.h"
@@ -131,7 +132,7 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   auto reader = store.tiered() ? store.tiered()->NewReader(id, files) : store.NewReader(id);
   if (!reader && reader.error().code == storage::Code::kNotFound) return {};
   if (!reader) return {.error = reader.error().what};
-  *reader = storage::CountRows(std::move(*reader), id);
+  *reader = storage::ReadAhead(storage::CountRows(std::move(*reader), id));
   const storage::CheckpointInfo& info = (*reader)->info();
   shared.keys_to_load.store(info.keys);
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);

@@ -292,6 +292,7 @@ void Config::SettleCluster() {
 // segments, and links to all nodes. I/O threads leave one core to the log and the kernel.
 void Config::SettleThreads(int64_t cores) {
   constexpr int64_t kAutomaticThreadsMax = 8;
+  settings_.cores = cores;
   threads_are_auto_ = settings_.threads == kAutomaticThreads;
   if (threads_are_auto_)
     settings_.threads = settings_.cluster_enabled ? std::min(cores, kAutomaticThreadsMax) : 1;

@@ -161,6 +161,7 @@ struct Settings {
   std::string appenddirname;
   std::string appendfilename;
   std::string cluster_config_file;
+  int64_t cores = 1;  // It is no setting; see OwnCores.
   int64_t threads = 0;
   int64_t io_threads = 0;
   bool io_threads_always_active = false;

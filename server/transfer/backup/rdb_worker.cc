@@ -244,8 +244,12 @@ void RdbWorker::CheckpointShards(const Maintenance::OnCheckpointed& done,
 }
 
 ExportOptions RdbWorker::CurrentExportOptions(bool for_replica) {
+  // The event loop keeps a core. Beyond a container's CPU limit, the kernel would stop it too.
+  constexpr int64_t kThreadsMax = 4;
+  const auto threads = static_cast<size_t>(std::min(loop_.settings().cores - 1, kThreadsMax));
   ExportOptions options{.now_s = loop_.state().time.wall_ms / 1000,
                         .compresses = loop_.settings().rdbcompression,
+                        .threads = threads,
                         .memory = loop_.state().memory,
                         .new_file = FileFactory()};
   const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();

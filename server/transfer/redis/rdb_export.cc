@@ -1,36 +1,33 @@
 #include "server/transfer/redis/rdb_export.h"
 
 #include <algorithm>
-#include <array>
-#include <bit>
 #include <cassert>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <future>
 #include <map>
 #include <string>
 #include <string_view>
 #include <thread>
 #include <utility>
 
-#include "base/clock.h"
+#include "base/task_threads.h"
 #include "server/call/replies.h"
 #include "server/platform/config/version.h"
 #include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/rdb_format.h"
+#include "server/transfer/redis/rdb_keys.h"
 #include "server/transfer/redis/transcoding/transcoder.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace_state.h"
-#include "storage/keyspace/note.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/rdb/crc64.h"
-#include "storage/rdb/encode.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
-#include "storage/types/hash.h"
-#include "storage/types/stream.h"
 
 namespace server {
 namespace {
@@ -54,7 +51,7 @@ class RdbOutput final : public storage::rdb::Output {
       : Output(bytes, method), file_(file), progress_(progress) {}
 
   void Drain() override {
-    YieldRegularly();
+    yield_.OnOutput(size());
     if (buffer().size() >= kBufferBytes) Flush();
   }
   uint64_t size() const override { return written_ + Output::size(); }
@@ -73,15 +70,13 @@ class RdbOutput final : public storage::rdb::Output {
   static constexpr size_t kSyncBytes = 2 << 20;
 
   void Flush();
-  void YieldRegularly();
 
   storage::File& file_;
   const ExportProgress& progress_;
   storage::Status status_;
   uint64_t written_ = 0;
   uint64_t checksum_ = 0;  // Covers the written bytes.
-  uint64_t yielded_at_ = 0;
-  uint64_t next_yield_ns_ = 0;
+  RegularYield yield_;
 };
 
 void RdbOutput::Flush() {
@@ -94,19 +89,6 @@ void RdbOutput::Flush() {
     if (status_ && written_ % kSyncBytes == 0) status_ = file_.SyncData();
   }
   buffer().clear();
-}
-
-// The scheduler may queue an event loop behind this thread for a whole time slice of some
-// milliseconds, whatever their priorities.
-void RdbOutput::YieldRegularly() {
-  constexpr uint64_t kYieldBytes = 8 << 10;
-  if (size() - yielded_at_ < kYieldBytes) return;
-  yielded_at_ = size();
-  const uint64_t before = base::ReadAwakeNs();
-  if (before < next_yield_ns_) return;
-  std::this_thread::yield();
-  // On a saturated machine each yield costs a whole time slice, and the export must still end.
-  next_yield_ns_ = before + 4 * (base::ReadAwakeNs() - before);
 }
 
 // The CRC is linear: it changes by the CRC of a file that has these bytes and otherwise zeros.
@@ -148,20 +130,23 @@ class RdbExport {
   RdbExport(const ExportOptions& options, storage::File& file, ExportProgress& progress)
       : options_(options),
         progress_(progress),
-        now_ms_(options.now_s * 1000),
-        compression_(options.compresses ? storage::rdb::Compression::kLzf
-                                        : storage::rdb::Compression::kNone),
-        output_(out_, compression_, file, progress) {
+        output_(out_, CompressionOf(options), file, progress),
+        heads_(options, out_),
+        threads_(options.threads) {
+    constexpr size_t kWaitingJobs = 3;  // The threads go on with those while this one syncs.
+    const size_t jobs = options.threads == 0 ? 1 : options.threads + kWaitingJobs;
+    while (jobs_.size() < jobs) jobs_.emplace_back(options);
     out_.append(kRdbHeaderBytes, '\0');
     AppendAuxFields(options);
     for (const std::vector<std::string>& command : options.definitions) AppendDefinition(command);
     for (const auto& [name, code] : options.libraries) {
       storage::rdb::AppendFixed(out_, RdbOpcode::kFunction);
-      storage::rdb::AppendString(out_, code, compression_);
+      storage::rdb::AppendString(out_, code, CompressionOf(options));
     }
   }
 
   storage::Status Add(storage::CheckpointReader& checkpoint) {
+    hash_seed_ = checkpoint.info().hash_seed;
     while (output_.ok()) {
       const auto next = checkpoint.Next();
       if (!next) return std::unexpected(next.error());
@@ -169,20 +154,15 @@ class RdbExport {
       if (transcoder_ && (!row || row->offset == 0))
         return std::unexpected(
             storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
-      if (!row) return {};
+      if (!row) return FinishJobs();
       if (row->database == storage::kLedgerDatabase) continue;
       if (row->is_whole() && storage::IsReference(row->value)) {
         ++progress_.missing_keys;
         continue;
       }
-      const uint64_t seed = checkpoint.info().hash_seed;
       const bool is_small = row->is_whole() && row->value.size() < storage::kLargeValueBytes;
-      storage::Status status = is_small ? AddSmall(*row, seed) : AddPiece(*row, seed);
-      if (!status && output_.ok()) {
-        status.error().what += ", in " + DescribeKey(row->key, row->database);
-        return status;
-      }
-      output_.Drain();
+      const storage::Status status = is_small ? AddSmall(*row) : AddLarge(*row);
+      if (!status && output_.ok()) return status;
     }
     return std::unexpected(output_.error());
   }
@@ -203,15 +183,79 @@ class RdbExport {
   uint64_t size() const { return output_.size(); }
 
  private:
-  storage::Status AddSmall(const storage::CheckpointRow& row, uint64_t seed) {
-    const auto item = storage::DecodeValue(row.key, row.value, seed);
-    if (!item) return std::unexpected(item.error());
-    if (!(*item)->hidden()) AppendKey(row.database, **item);
+  // Small keys of one database. Decoding and compressing them is most of an export's work.
+  struct Job {
+    explicit Job(const ExportOptions& options) : encoder(options, bytes) {}
+
+    storage::RowBatch rows;
+    int database = 0;
+    std::string bytes;
+    RdbKeyEncoder encoder;
+    std::future<storage::Status> encoded;
+  };
+
+  storage::Status AddSmall(const storage::CheckpointRow& row) {
+    if (jobs_[filling_].rows.is_full() || jobs_[filling_].database != row.database) {
+      if (storage::Status status = NextJob(); !status) return status;
+    }
+    jobs_[filling_].database = row.database;
+    jobs_[filling_].rows.Add(row);
     return {};
   }
 
-  storage::Status AddPiece(const storage::CheckpointRow& row, uint64_t seed) {
-    if (row.offset == 0) BeginPieces(row, seed);
+  // Starts the job that is being filled, and writes the oldest one, which is filled next.
+  storage::Status NextJob() {
+    Job& full = jobs_[filling_];
+    filling_ = (filling_ + 1) % jobs_.size();
+    Job& oldest = jobs_[filling_];
+    const auto encode = [&full, seed = hash_seed_] {
+      return full.encoder.AppendRows(full.rows, seed);
+    };
+    if (full.rows.is_full()) {
+      full.encoded = threads_.Run(encode);
+    } else if (full.rows.size() != 0) {
+      full.encoded = std::async(std::launch::deferred, encode);
+    }
+    return oldest.encoded.valid() ? Write(oldest) : storage::Status();
+  }
+
+  storage::Status Write(Job& job) {
+    if (storage::Status status = job.encoded.get(); !status) return status;
+    if (!job.bytes.empty()) Select(job.database);
+    Count(job.encoder.TakeCounts());
+    out_ += job.bytes;
+    job.bytes.clear();
+    job.rows.Clear();
+    output_.Drain();
+    return {};
+  }
+
+  storage::Status FinishJobs() {
+    storage::Status status;
+    for (size_t count = 0; count < jobs_.size() && status; ++count) status = NextJob();
+    return status;
+  }
+
+  void Count(const RdbKeyEncoder::Counts& counts) {
+    if (counts.keys == 0) return;
+    progress_.keys += counts.keys;
+    hints_[database_].keys += counts.keys;
+    hints_[database_].expiring += counts.expiring;
+    version_ = std::max(version_, counts.version);
+  }
+
+  storage::Status AddLarge(const storage::CheckpointRow& row) {
+    if (row.offset == 0) {
+      if (storage::Status status = FinishJobs(); !status) return status;
+      BeginPieces(row);
+    }
+    storage::Status status = AddPiece(row);
+    if (!status) status.error().what += ", in " + DescribeKey(row.key, row.database);
+    output_.Drain();
+    return status;
+  }
+
+  storage::Status AddPiece(const storage::CheckpointRow& row) {
     if (is_hidden_) return {};
     assert(transcoder_);  // A reader begins each value with its first piece.
     storage::Status added = transcoder_->Add(row.value);
@@ -227,7 +271,7 @@ class RdbExport {
     return {};
   }
 
-  void BeginPieces(const storage::CheckpointRow& row, uint64_t seed) {
+  void BeginPieces(const storage::CheckpointRow& row) {
     is_hidden_ = false;
     auto on_head = [this, database = row.database,
                     key = std::string(row.key)](const storage::ValueHead& head) {
@@ -236,7 +280,9 @@ class RdbExport {
           storage::ItemFactory::NewString("", "", head.expire_at_ms), head.note));
       is_hidden_ = shell->hidden();
       if (is_hidden_) return false;
-      BeginKey(database, *shell);
+      Select(database);
+      heads_.BeginKey(*shell);
+      Count(heads_.TakeCounts());
       type_at_ = output_.Zeros(1);
       storage::rdb::AppendString(out_, key, storage::rdb::Compression::kNone);
       return true;
@@ -244,50 +290,37 @@ class RdbExport {
     transcoder_ = Transcoder::Create(
         output_,
         {.size = row.is_whole() ? row.value.size() : row.size,
-         .hash_seed = seed,
-         .now_ms = now_ms_,
+         .hash_seed = hash_seed_,
+         .now_ms = options_.now_s * 1000,
          .for_valkey = options_.for_valkey,
          .await_memory = std::bind_front(AwaitExportMemory, options_.memory, std::cref(output_)),
          .new_file = options_.new_file,
          .on_head = std::move(on_head)});
   }
 
-  void AppendAux(std::string_view name, std::string_view value) {
-    storage::rdb::AppendFixed(out_, RdbOpcode::kAux);
-    storage::rdb::AppendString(out_, name, storage::rdb::Compression::kNone);
-    storage::rdb::AppendString(out_, value, storage::rdb::Compression::kNone);
-  }
-
-  void AppendTags(const storage::Tags& tags) {
-    std::string strings;
-    tags.ForEach([&strings](std::string_view tag) {
-      storage::rdb::AppendString(strings, tag, storage::rdb::Compression::kNone);
-    });
-    if (!strings.empty()) AppendAux(kRdbAuxTags, strings);
-  }
-
   void AppendDefinition(const std::vector<std::string>& command) {
     std::string strings;
     for (const std::string& word : command)
       storage::rdb::AppendString(strings, word, storage::rdb::Compression::kNone);
-    AppendAux(kRdbAuxDefinition, strings);
+    AppendRdbAux(out_, kRdbAuxDefinition, strings);
   }
 
   void AppendAuxFields(const ExportOptions& options) {
-    AppendAux("redis-ver", commands::kCompatibleRedisVersion);
-    AppendAux("redis-bits", "64");
-    AppendAux("ctime", std::to_string(options.now_s));
-    AppendAux(kOwnAuxField, kVersion);
+    AppendRdbAux(out_, "redis-ver", commands::kCompatibleRedisVersion);
+    AppendRdbAux(out_, "redis-bits", "64");
+    AppendRdbAux(out_, "ctime", std::to_string(options.now_s));
+    AppendRdbAux(out_, kOwnAuxField, kVersion);
     if (options.slots != discovery::SlotSet::All())
-      AppendAux(kRdbAuxSlots, options.slots.ToString());
+      AppendRdbAux(out_, kRdbAuxSlots, options.slots.ToString());
     if (!options.position) return;
-    AppendAux("repl-stream-db", std::to_string(options.position->database));
-    AppendAux("repl-id", options.position->id);
-    AppendAux("repl-offset", std::to_string(options.position->offset));
+    AppendRdbAux(out_, "repl-stream-db", std::to_string(options.position->database));
+    AppendRdbAux(out_, "repl-id", options.position->id);
+    AppendRdbAux(out_, "repl-offset", std::to_string(options.position->offset));
   }
 
   // A database is selected again for each checkpoint that has keys in it.
   void Select(int database) {
+    if (database == database_) return;
     database_ = database;
     storage::rdb::AppendFixed(out_, RdbOpcode::kSelectDb);
     storage::rdb::AppendLength(out_, static_cast<uint64_t>(database));
@@ -297,78 +330,21 @@ class RdbExport {
     hint->second.offset = output_.Zeros(hint->second.Encode().size());
   }
 
-  // Writes the records that precede a key.
-  void BeginKey(int database, const storage::Item& item) {
-    if (database != database_) Select(database);
-    progress_.keys.fetch_add(1, std::memory_order_relaxed);
-    DatabaseSizeHint& hint = hints_[database_];
-    ++hint.keys;
-    if (item.has_note()) AppendTags(item.note().tags);
-    if (item.expires()) {
-      ++hint.expiring;
-      storage::rdb::AppendFixed(out_, RdbOpcode::kDeadlineMs);
-      storage::rdb::AppendFixed(out_, item.expire_at_ms());
-    }
-  }
-
-  void AppendKey(int database, const storage::Item& item) {
-    BeginKey(database, item);
-    const size_t key_at = out_.size();
-    storage::rdb::AppendString(out_, item.key(), storage::rdb::Compression::kNone);
-    const size_t type_at = out_.size();
-    if (options_.for_valkey && item.type() == storage::Type::kHash &&
-        item.hash().deadlines() != nullptr) {
-      storage::rdb::EncodeHashForValkey(item.hash(), out_, compression_);
-    } else if (storage::rdb::HasProducers(item)) {
-      AppendStreamWithProducers(item);
-    } else {
-      AppendValue(item);
-    }
-    const auto type = static_cast<storage::rdb::ValueType>(out_[type_at]);
-    version_ = std::max(version_, storage::rdb::VersionFor(type));
-    // Move the type in front of the key.
-    std::rotate(&out_[key_at], &out_[type_at], &out_[type_at + 1]);
-  }
-
-  // Only Redis 8.6 and later read producers, so they are left out if just their totals are lost.
-  void AppendStreamWithProducers(const storage::Item& item) {
-    const storage::StreamProducers& producers = *item.stream().producers();
-    const bool matter = producers.limits() != storage::StreamProducers::Limits() ||
-                        producers.Count(now_ms_).messages > 0;
-    if (options_.for_valkey || !matter) {
-      return storage::rdb::EncodeStreamWithoutProducers(item.stream(), out_, compression_);
-    }
-    AppendValue(item);
-  }
-
-  // Trying to compress random bytes takes most of an export's time. After a series of failures,
-  // only samples of the strings of that size are tried, until one succeeds.
-  void AppendValue(const storage::Item& item) {
-    constexpr uint32_t kFailuresMax = 64;
-    constexpr uint32_t kSampleInterval = 16;
-    if (item.type() != storage::Type::kString) {
-      return storage::rdb::EncodeItem(item, out_, compression_);
-    }
-    uint32_t& failures = uncompressed_in_a_row_[std::bit_width(item.string().size())];
-    const bool tries = failures < kFailuresMax || failures % kSampleInterval == 0;
-    const size_t uncompressed_end = out_.size() + item.string().size();
-    storage::rdb::EncodeItem(item, out_, tries ? compression_ : storage::rdb::Compression::kNone);
-    failures = out_.size() < uncompressed_end ? 0 : failures + 1;
-  }
-
   const ExportOptions& options_;
   ExportProgress& progress_;
-  const int64_t now_ms_;
-  const storage::rdb::Compression compression_;
   std::string out_;
   RdbOutput output_;
+  RdbKeyEncoder heads_;  // Of large values.
+  std::deque<Job> jobs_;
+  size_t filling_ = 0;
+  uint64_t hash_seed_ = 0;
   std::unique_ptr<Transcoder> transcoder_;  // For a large value, like the next two.
   uint64_t type_at_ = 0;
   bool is_hidden_ = false;
   uint16_t version_ = storage::rdb::kVersion;
   int database_ = -1;
   std::map<int, DatabaseSizeHint> hints_;
-  std::array<uint32_t, 33> uncompressed_in_a_row_ = {};  // By the bit width of the size.
+  base::TaskThreads threads_;  // The last member, so that they end first.
 };
 
 }  // namespace

@@ -39,6 +39,7 @@ struct ExportOptions {
   int64_t now_s = 0;
   bool for_valkey = false;  // It matters only for deadlines of fields and producers of streams.
   bool compresses = true;   // rdbcompression
+  size_t threads = 0;       // That encode keys, besides the caller's.
   base::BudgetRef memory;
   // Creates a temporary file for parts of a large value. Only one exists at a time.
   std::function<std::unique_ptr<storage::File>()> new_file = nullptr;

@@ -43,8 +43,10 @@ EXCEPTIONS = {
     "server/transfer/backup/remote_rows": ("threads", "a worker waits for rows from another node"),
     "server/transfer/redis/key_inserter": ("threads", "decodes values in parallel"),
     "server/transfer/redis/load_budgets": ("threads", "a worker waits for freed pages to be purged"),
-    "server/transfer/redis/rdb_export": ("threads", "yields the CPU to the shards"),
+    "server/transfer/redis/rdb_export": ("threads", "encodes keys in parallel"),
+    "server/transfer/redis/rdb_keys": ("threads", "yields the CPU to the shards"),
     "storage/checkpoint/full_checkpoint": ("threads", "writes slices in parallel"),
+    "storage/checkpoint/read_ahead": ("threads", "reads rows beside their decoding"),
     "storage/disk/failpoints_on": ("threads", "a failpoint can sleep"),
 }
 

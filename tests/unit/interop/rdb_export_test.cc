@@ -1,5 +1,6 @@
 #include "storage/checkpoint/capture.h"
 #include "storage/checkpoint/full_checkpoint.h"
+#include "storage/checkpoint/read_ahead.h"
 #include "tests/unit/interop/loading.h"
 
 namespace server {
@@ -76,6 +77,53 @@ TEST_CASE("export: a large file is written and read in small steps, each of whic
   CheckRefused(LoadRdb(file, {.memory = base::kUnlimitedMemory}, progress), "cancelled");
   CHECK_FALSE(ExportKeyspace(*data.keyspace, file,
                              {.compresses = false, .memory = base::kUnlimitedMemory}));
+}
+
+TEST_CASE("export: any number of threads writes the same file") {
+  const RedisData data = LargeData();
+  const auto bytes_with = [&](size_t threads) {
+    MemoryFile file;
+    REQUIRE(ExportKeyspace(*data.keyspace, file,
+                           {.threads = threads, .memory = base::kUnlimitedMemory}, /*parts=*/2));
+    return file.bytes;
+  };
+  const std::string alone = bytes_with(0);
+  CHECK(DigestOf(Loaded(LoadBytes(alone))) == DigestOf(data));
+  for (const size_t threads : {1U, 2U, 4U}) CHECK((bytes_with(threads) == alone));
+}
+
+// Fails after some rows.
+class FailingRows final : public KeyspaceRows {
+ public:
+  FailingRows(const storage::Keyspace& keyspace, size_t rows)
+      : KeyspaceRows(keyspace, 0, 1, /*piece_bytes=*/100'000), rows_left_(rows) {}
+
+  storage::Result<std::optional<storage::CheckpointRow>> Next() override {
+    if (rows_left_ == 0) return std::unexpected(storage::Error{storage::Code::kIo, "unreadable"});
+    --rows_left_;
+    return KeyspaceRows::Next();
+  }
+
+ private:
+  size_t rows_left_;
+};
+
+TEST_CASE("read ahead: it returns every row, and then the end or the error") {
+  const RedisData data = LargeData();
+  for (const size_t good_rows : {size_t{0}, size_t{3}, size_t{9000}, SIZE_MAX}) {
+    CAPTURE(good_rows);
+    FailingRows plain(*data.keyspace, good_rows);
+    const auto ahead = storage::ReadAhead(std::make_unique<FailingRows>(*data.keyspace, good_rows));
+    const auto fields = [](const storage::CheckpointRow& row) {
+      return std::tie(row.database, row.key, row.value, row.offset, row.continues, row.size);
+    };
+    auto expected = plain.Next();
+    auto found = ahead->Next();
+    for (; expected && *expected; expected = plain.Next(), found = ahead->Next())
+      REQUIRE((found && *found && fields(**found) == fields(**expected)));
+    REQUIRE(found.has_value() == expected.has_value());
+    CHECK((!found || !*found));
+  }
 }
 
 TEST_CASE("full checkpoint: it replaces the old one and cleans all keys, unless it is cancelled") {
