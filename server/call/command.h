@@ -191,6 +191,9 @@ struct Command {
   std::span<const Command> subcommands = {};
   std::string_view granted_as = {};  // It has no ACL right of its own, but needs this command's.
   size_t string_at = 0;  // The argument that becomes the first key's whole value, or 0; see Upload.
+  // A cluster refuses it until all nodes speak this protocol_version. Only a client's own command
+  // is checked, so it needs kNoScript.
+  uint32_t protocol_version = 0;
 
   // Whether it has any of these flags.
   constexpr bool Has(Flags any) const { return (flags & any) != 0; }

@@ -8,7 +8,8 @@
 namespace server {
 
 inline constexpr uint32_t kProtocolOf040 = 1;  // That release names no number.
-inline constexpr uint32_t kProtocolVersion = 2;
+inline constexpr uint32_t kProtocolOf050 = 2;
+inline constexpr uint32_t kProtocolVersion = kProtocolOf050;
 
 // A cluster that began before 0.4.0 may lack some features of that release. No node serves until
 // the cluster has adopted them.

@@ -88,6 +88,11 @@ std::string RedirectToMaster(const ShardState& state, const Session& session,
   return "REDIRECT " + master->host + ":" + std::to_string(master->port);
 }
 
+// An older leader would take the forwarded command for a damaged message.
+bool IsTooNew(const ShardState& state, const Command& command) {
+  return state.clustered() && state.topology->protocol_version < command.protocol_version;
+}
+
 // WATCH would read keys in the middle of the script.
 bool RunsWhileBusy(const Command& command) {
   return (command.flags & kAllowBusy) != 0 && command.verb() != Verb::kWatch;
@@ -189,6 +194,8 @@ inline bool Dispatcher::Admit(PreparedCommand& prepared) {
     const std::string error = AccessRefusal(context_.services, session_, command, args);
     if (!error.empty()) return Reject(&command, error);
   }
+  if (command.protocol_version != 0 && IsTooNew(state_, command)) [[unlikely]]
+    return Reject(&command, "ERR This command can be used once all nodes are upgraded");
   if (session_.subscriptions.any() && session_.resp_version == 2 && !command.Has(kAllowSubscribed))
       [[unlikely]]
     return Reject(&command, NotWhileSubscribed(command));

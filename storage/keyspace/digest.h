@@ -31,6 +31,8 @@ struct KeyspaceDigest {
 
 // Digests one key. A collection is read completely.
 KeyspaceDigest Digest(int database, const Item& item);
+// 64 bits of that, whatever the database.
+inline int64_t ShortDigest(const Item& item) { return static_cast<int64_t>(Digest(0, item).low); }
 // Digests all keys in all databases in one call. It waits for cold values, and skips damaged ones.
 KeyspaceDigest Digest(const Keyspace& keyspace);
 // Digests the keys that `is_counted` accepts, such as a range of slots.

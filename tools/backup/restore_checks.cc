@@ -12,7 +12,7 @@
 #include "server/platform/config/config.h"
 #include "server/scripting/functions.h"
 #include "tools/administration/frame/text.h"
-#include "tools/backup/key_transfer.h"
+#include "tools/backup/batch_workers.h"
 
 namespace backup {
 namespace {
@@ -46,7 +46,7 @@ Status CheckLimitsOf(const SourceFile& source, bool in_pieces, const client::Rep
   constexpr uint64_t kFramingBytes = 64 << 10;
   const uint64_t value = in_pieces ? source.largest_unstaged_bytes : source.largest_value_bytes;
   // The verification reads a whole batch back at once.
-  const uint64_t batch = std::min<uint64_t>(source.value_bytes, value + kBatchBytesMax);
+  const uint64_t batch = std::min<uint64_t>(source.value_bytes, value + kRunningBytesMax);
   const client::Reply& bulk = settings.Get("proto-max-bulk-len");
   const struct {
     std::string name;
@@ -113,8 +113,7 @@ Status CheckMemory(const SourceFile& source, const client::Reply& overview, bool
                       " for them",
                   "Raise tiering-max-disk, or use --no-memory-check");
   }
-  const uint64_t saved =
-      source.fixed_gain.saved_bytes() + (movable == 0 ? source.movable_gain.saved_bytes() : 0);
+  const uint64_t saved = source.fixed_saved_bytes + (movable == 0 ? source.movable_saved_bytes : 0);
   const uint64_t share = share_of(source.memory_bytes - movable - (compresses ? saved : 0)) +
                          (keeps_led_values ? movable / nodes : 0);
   if (Fits(share, limit)) return {};

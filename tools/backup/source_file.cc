@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <ctime>
 #include <utility>
@@ -11,6 +12,8 @@
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/payload.h"
+#include "tools/backup/batch_workers.h"
+#include "tools/backup/gain_estimate.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/copier/staged_restore.h"
@@ -52,9 +55,17 @@ void ReadThreshold(std::string_view setting, storage::Thresholds& thresholds) {
   }
 }
 
-// Decodes the value as RESTORE will, and adds the key to the sums.
+// Of the keys that have not expired. See SourceFile.
+struct MemorySums {
+  uint64_t bytes = 0;
+  uint64_t movable_bytes = 0;
+  GainEstimate movable_gain;
+  GainEstimate fixed_gain;
+};
+
+// Decodes the value as RESTORE will, and adds it to the sums.
 storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& thresholds,
-                        SourceFile& source) {
+                        MemorySums& sums) {
   storage::ItemPtr item;
   if (const auto payload = storage::rdb::OpenPayload(key.payload)) {
     storage::rdb::Reader in(payload->value);
@@ -70,10 +81,21 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
   }
   constexpr size_t kTableBytesPerKey = 10;
   if (key.expire_at_ms == 0 || key.expire_at_ms / 1000 > std::time(nullptr)) {
-    source.memory_bytes += item->memory_bytes() + kTableBytesPerKey;
-    if (storage::IsMovable(*item)) source.movable_bytes += item->value_bytes();
-    (storage::IsMovable(*item) ? source.movable_gain : source.fixed_gain).Add(*item);
+    sums.bytes += item->memory_bytes() + kTableBytesPerKey;
+    if (storage::IsMovable(*item)) sums.movable_bytes += item->value_bytes();
+    (storage::IsMovable(*item) ? sums.movable_gain : sums.fixed_gain).Add(*item);
   }
+  return {};
+}
+
+void AddSums(const MemorySums& sums, SourceFile& source) {
+  source.memory_bytes += sums.bytes;
+  source.movable_bytes += sums.movable_bytes;
+  source.movable_saved_bytes += sums.movable_gain.saved_bytes();
+  source.fixed_saved_bytes += sums.fixed_gain.saved_bytes();
+}
+
+void NoteKey(const copier::RdbKey& key, SourceFile& source) {
   source.last_database = std::max(source.last_database, key.database);
   source.largest_value_bytes =
       std::max({source.largest_value_bytes, key.payload.size(), key.name.size()});
@@ -83,7 +105,6 @@ storage::Status Measure(const copier::RdbKey& key, const storage::Thresholds& th
   source.value_bytes += key.payload.size();
   source.last_key = key.name;
   source.has_tags = source.has_tags || !key.tags.empty();
-  return {};
 }
 
 Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
@@ -98,10 +119,18 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
                                           "its functions, users and settings exceed 256 MiB"});
   };
   storage::Thresholds thresholds;
+  std::array<MemorySums, BatchWorkers::kWorkers> sums;
+  BatchWorkers workers([&](size_t worker, const BatchWorkers::Batch& batch) -> storage::Status {
+    for (const copier::RdbKey& key : batch) {
+      if (storage::Status status = Measure(key, thresholds, sums[worker]); !status) return status;
+    }
+    return {};
+  });
   server::SourceIndexes indexes;
   copier::RdbVisitor visitor{.indexes = &indexes, .refuses_other_modules = true};
   visitor.aux = [&](std::string_view name, std::string_view value) -> storage::Status {
     if (name != kUserField && name != kSettingField) return {};
+    if (storage::Status status = workers.Finish(); !status) return status;  // They read thresholds.
     if (name == kSettingField) ReadThreshold(value, thresholds);
     source.fields.emplace_back(name, value);
     return count(value);
@@ -110,12 +139,15 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
     source.libraries.emplace_back(code);
     return count(code);
   };
-  visitor.key = [&](const copier::RdbKey& key) -> storage::Status {
+  visitor.key = [&](copier::RdbKey& key) {
     bar.Show("Checking", key.offset, size);
-    return Measure(key, thresholds, source);
+    NoteKey(key, source);
+    return workers.Add(std::move(key));
   };
   const auto summary = copier::ReadRdb(*source.file, visitor);
-  if (!summary) return Fail(source.title + " cannot be restored: " + summary.error().what);
+  const storage::Status measured = summary ? workers.Finish() : std::unexpected(summary.error());
+  if (!measured) return Fail(source.title + " cannot be restored: " + measured.error().what);
+  for (const MemorySums& each : sums) AddSums(each, source);
   if (!summary->slots.empty()) {
     return Fail(source.title + " is not a whole backup: it holds only the slots " +
                 summary->slots.substr(0, 200) +

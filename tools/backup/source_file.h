@@ -8,7 +8,6 @@
 
 #include "server/call/family.h"
 #include "storage/disk/file.h"
-#include "tools/backup/gain_estimate.h"
 #include "tools/backup/rdb_relay.h"
 #include "tools/backup/subcommands.h"
 
@@ -24,8 +23,8 @@ struct SourceFile {
   uint64_t value_bytes = 0;           // All payloads.
   uint64_t memory_bytes = 0;          // An estimate for one copy of the keys that have not expired.
   uint64_t movable_bytes = 0;         // The part of that which tiering can move to disk.
-  GainEstimate movable_gain;
-  GainEstimate fixed_gain;
+  uint64_t movable_saved_bytes = 0;   // Estimates of what compression saves of that part,
+  uint64_t fixed_saved_bytes = 0;     // and of the rest.
   std::string last_key;
   bool has_tags = false;
   std::vector<std::string> libraries;

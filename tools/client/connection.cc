@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "resp/writer.h"
 
 namespace client {
 namespace {
@@ -16,10 +17,9 @@ constexpr int kDepthMax = 64;
 }  // namespace
 
 void AppendCommand(std::string& wire, const Words& words) {
-  wire.append("*").append(std::to_string(words.size())).append("\r\n");
-  for (const std::string& word : words) {
-    wire.append("$").append(std::to_string(word.size())).append("\r\n").append(word).append("\r\n");
-  }
+  resp::Writer writer(wire, 2);
+  writer.Array(words.size());
+  for (const std::string& word : words) writer.Bulk(word);
 }
 
 Connection::Connection(Address address, std::unique_ptr<Socket> socket, int64_t timeout_ms)

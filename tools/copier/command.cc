@@ -32,7 +32,11 @@ bool Command::Overwrites() const {
 }
 
 Command OnKey(const Key& key, std::string name, const Words& arguments) {
-  Command command{.database = key.database, .words = {std::move(name), key.name}, .keys = {key}};
+  Command command{.database = key.database, .words = {}};
+  command.keys.push_back(key);
+  command.words.reserve(2 + arguments.size());
+  command.words.push_back(std::move(name));
+  command.words.push_back(key.name);
   command.words.insert(command.words.end(), arguments.begin(), arguments.end());
   return command;
 }

@@ -23,12 +23,13 @@ bool HasTypeOf(std::string_view payload, std::initializer_list<ValueType> types)
 
 }  // namespace
 
-storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms) {
+storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms,
+                               std::string_view key) {
   const std::optional<storage::rdb::Payload> opened = storage::rdb::OpenPayload(payload);
   if (!opened) return nullptr;
   storage::rdb::Reader in(opened->value);
   return storage::rdb::DecodeItem(
-      "", in,
+      key, in,
       {.thresholds = {},
        .expire_at_ms = deadline_ms == 0 ? storage::kNoExpiry : deadline_ms,
        .version = opened->version,

@@ -12,7 +12,8 @@
 namespace copier {
 
 // Returns null if the payload is damaged. A deadline of 0 is none.
-storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms = 0);
+storage::ItemPtr DecodePayload(std::string_view payload, int64_t deadline_ms = 0,
+                               std::string_view key = "");
 
 bool HoldsStream(std::string_view payload);
 bool HoldsFieldDeadlines(std::string_view payload);

@@ -39,6 +39,7 @@ storage::Result<std::string> TakePayload(RdbWalker& walker, server::FileInput& i
     if (value->size() == 1 && value->front() == 0 && walker.key().type != rdb::ValueType::kString) {
       return std::string();
     }
+    payload.reserve(1 + value->size() + kSealBytes);
     Seal(payload += *value, walker.decoding().version);
     return payload;
   } else if (walker.key().type == rdb::ValueType::kModule) {
@@ -134,8 +135,7 @@ RdbVisitor RestoreInto(Batcher& batcher, server::LibraryCodes& libraries, Report
   };
   const auto add_key = [&](RdbKey& key) -> storage::Status {
     if (report.stopped()) return std::unexpected(storage::Error{storage::Code::kIo, "stopped"});
-    Command command = Restore({key.database, key.name}, std::move(key.payload), key.expire_at_ms);
-    command.words.insert(command.words.end(), key.usage.begin(), key.usage.end());
+    Command command = TakeRestoreCommand(key);
     command.offset = static_cast<int64_t>(key.offset);
     command.tags = std::move(key.tags);
     batcher.Add(std::move(command));
@@ -144,12 +144,10 @@ RdbVisitor RestoreInto(Batcher& batcher, server::LibraryCodes& libraries, Report
   return {.library = add_library, .key = add_key};
 }
 
-client::Words TakeRestoreCommand(RdbKey& key) {
-  client::Words words = {"RESTORE", key.name,  std::to_string(key.expire_at_ms),
-                         "",        "REPLACE", "ABSTTL"};
-  words[3] = std::move(key.payload);
-  words.insert(words.end(), key.usage.begin(), key.usage.end());
-  return words;
+Command TakeRestoreCommand(RdbKey& key) {
+  Command command = Restore({key.database, key.name}, std::move(key.payload), key.expire_at_ms);
+  command.words.insert(command.words.end(), key.usage.begin(), key.usage.end());
+  return command;
 }
 
 }  // namespace copier

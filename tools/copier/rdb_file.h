@@ -59,6 +59,6 @@ storage::Result<RdbSummary> ReadRdb(const storage::File& file, server::FileInput
 RdbVisitor RestoreInto(Batcher& batcher, server::LibraryCodes& libraries, Report& report);
 
 // RESTORE ... REPLACE ABSTTL, which may run twice. Moves the payload out of the key.
-client::Words TakeRestoreCommand(RdbKey& key);
+Command TakeRestoreCommand(RdbKey& key);
 
 }  // namespace copier

@@ -76,12 +76,10 @@ class PieceSender {
 }  // namespace
 
 bool IsLargePayload(std::string_view payload) {
-  constexpr size_t kMemoryBytesMin = 32 << 20;
-  constexpr size_t kCompressionMax = 100;
   if (payload.size() >= kStagedPayloadBytesMin) return true;
-  if (payload.size() < kMemoryBytesMin / kCompressionMax) return false;
+  if (payload.size() < kLargePayloadBytesMin) return false;
   const storage::ItemPtr item = DecodePayload(payload);
-  return item && item->memory_bytes() >= kMemoryBytesMin;
+  return item && item->memory_bytes() >= kStagedMemoryBytesMin;
 }
 
 bool IsLargeRestore(const Command& command) {

@@ -10,6 +10,9 @@ namespace copier {
 
 // A smaller value keeps RESTORE, which the target's Redis replicas can follow.
 inline constexpr size_t kStagedPayloadBytesMin = 8 << 20;
+inline constexpr size_t kStagedMemoryBytesMin = 32 << 20;
+// A smaller payload cannot expand that far.
+inline constexpr size_t kLargePayloadBytesMin = kStagedMemoryBytesMin / 100;
 
 // Whether the payload has that size, or is compressed from a far larger value.
 bool IsLargePayload(std::string_view payload);

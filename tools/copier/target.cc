@@ -33,24 +33,35 @@ Result<Target> Target::Open(const client::Url& url, const TargetOptions& options
   const Result<Info> info = AskInfo(*connection);
   if (!info) return std::unexpected(info.error());
   Target target(url, options);
-  target.info_ = *info;
-  target.clock_ahead_ms_ =
+  target.facts_.info = *info;
+  target.facts_.clock_ahead_ms =
       std::max<int64_t>(NumberField(*info, "server_time_usec") / 1000 - UnixMs(), 0);
-  target.is_cluster_ = Field(*info, "cluster_enabled") == "1";
+  target.facts_.is_cluster = Field(*info, "cluster_enabled") == "1";
   const std::string view = AskSetting(*connection, "cluster-view");
-  target.is_one_redis_ = !target.is_cluster_ && view == "one-redis";
-  if (target.is_cluster_) target.partitions_ = CountPartitions(*connection);
-  target.value_bytes_max_ =
+  target.facts_.is_one_redis = !target.facts_.is_cluster && view == "one-redis";
+  if (target.facts_.is_cluster) target.facts_.partitions = CountPartitions(*connection);
+  target.facts_.value_bytes_max =
       base::ParseNumber<size_t>(AskSetting(*connection, "proto-max-bulk-len")).value_or(512 << 20);
   TargetNode::Traits& traits = target.traits_;
   // If CONFIG is blocked, assume that LoomCache forwards.
   const bool hides_view = view.empty() && info->contains("loomcache_version");
-  traits.forwards = target.is_one_redis_ || view == "forwarding" || hides_view;
-  traits.is_replaceable = target.is_cluster_ && !traits.forwards;
-  if (!target.is_cluster_ && !target.is_one_redis_) traits.run_id = Field(*info, "run_id");
+  traits.forwards = target.facts_.is_one_redis || view == "forwarding" || hides_view;
+  traits.is_replaceable = target.facts_.is_cluster && !traits.forwards;
+  if (!target.facts_.is_cluster && !target.facts_.is_one_redis)
+    traits.run_id = Field(*info, "run_id");
   target.owners_.assign(discovery::kSlots, &target.NodeAt(url.address));
   target.RefreshRoutes();
   return target;
+}
+
+Target Target::Twin() const {
+  Target twin(traits_.url, options_);
+  twin.traits_ = traits_;
+  twin.facts_ = facts_;
+  twin.known_ = known_;
+  twin.databases_ = databases_;
+  for (const TargetNode* owner : owners_) twin.owners_.push_back(&twin.NodeAt(owner->address()));
+  return twin;
 }
 
 TargetNode& Target::NodeAt(const Address& address) {
@@ -59,12 +70,12 @@ TargetNode& Target::NodeAt(const Address& address) {
 
 // Takes the routes from the first node that answers.
 void Target::RefreshRoutes() {
-  if (!is_cluster_ && !is_one_redis_) return;
+  if (!facts_.is_cluster && !facts_.is_one_redis) return;
   for (const Address& asked : std::vector(known_)) {
     Result<Connection> connection = Connection::Open(traits_.url, asked, kAskingTarget);
     if (!connection) continue;
     Result<Layout> layout = Fail(Code::kLost, "");
-    if (is_cluster_) {
+    if (facts_.is_cluster) {
       layout = AskLayout(*connection);
     } else if (const Result<Info> info = AskInfo(*connection, "replication")) {
       layout = Layout{.masters = {{asked, SlotSet::All()}}, .nodes = RelatedServers(*info)};
@@ -108,7 +119,8 @@ Status Target::OnAllMasters(base::FunctionRef<Status(TargetNode&)> action) {
       if (Status status = action(*node); !status) return status;
     }
     RefreshRoutes();
-    if (is_cluster_ && owners != owners_) return Fail(Code::kRefused, "TRYAGAIN slots keep moving");
+    if (facts_.is_cluster && owners != owners_)
+      return Fail(Code::kRefused, "TRYAGAIN slots keep moving");
     return {};
   });
 }
@@ -118,14 +130,14 @@ Result<std::vector<Reply>> Target::Broadcast(const Words& words, int database) {
   const Status status = OnAllMasters([&](TargetNode& node) -> Status {
     Result<Reply> reply = node.Ask(database, words);
     if (!reply) return std::unexpected(reply.error());
-    if (!is_cluster_) latest.clear();
+    if (!facts_.is_cluster) latest.clear();
     latest[&node] = std::move(*reply);
     return {};
   });
   if (!status) return std::unexpected(status.error());
   std::vector<Reply> replies;
   for (auto& [node, reply] : latest) {  // An earlier attempt may have asked a former master.
-    if (!is_cluster_ || std::ranges::find(owners_, node) != owners_.end())
+    if (!facts_.is_cluster || std::ranges::find(owners_, node) != owners_.end())
       replies.push_back(std::move(reply));
   }
   return replies;
@@ -141,13 +153,13 @@ Result<bool> Target::HoldsKeys() {
 // An upgraded cluster answers TRYAGAIN for a moment, and one with older nodes always does.
 bool Target::TakesPieces(const std::string& key) {
   constexpr int64_t kAdoptionMsMax = 15'000;
-  if (takes_pieces_.has_value() || !info_.contains("loomcache_version"))
-    return takes_pieces_.value_or(false);
+  if (facts_.takes_pieces.has_value() || !facts_.info.contains("loomcache_version"))
+    return facts_.takes_pieces.value_or(false);
   const KeyCommand question{.words = {"restore.finish", key, "0", "0"}};
   const int64_t usual_ms = std::exchange(options_.unavailable_ms_max, kAdoptionMsMax);
   const Result<std::vector<Reply>> replies = Run({question});
   options_.unavailable_ms_max = usual_ms;
-  return takes_pieces_.emplace(replies && !replies->front().is_error());
+  return facts_.takes_pieces.emplace(replies && !replies->front().is_error());
 }
 
 Status Target::UseDatabase(int database) {
@@ -183,12 +195,16 @@ Result<std::vector<Reply>> Target::Run(std::vector<KeyCommand> commands) {
     const Key key{each.database, each.words[1]};
     full.push_back({.database = each.database, .words = std::move(each.words), .keys = {key}});
   }
-  return RunRepeating(full, [&](std::vector<size_t> indexes, std::span<const Reply> replies) {
+  return Run(full);
+}
+
+Result<std::vector<Reply>> Target::Run(std::span<const Command> commands) {
+  return RunRepeating(commands, [&](std::vector<size_t> indexes, std::span<const Reply> replies) {
     std::set<Key> unfinished;
     for (const size_t index : indexes) {
-      if (IsTransient(replies[index].error_code())) unfinished.insert(full[index].keys[0]);
+      if (IsTransient(replies[index].error_code())) unfinished.insert(commands[index].keys[0]);
     }
-    std::erase_if(indexes, [&](size_t index) { return !HasAny(unfinished, full[index].keys); });
+    std::erase_if(indexes, [&](size_t index) { return !HasAny(unfinished, commands[index].keys); });
     return indexes;
   });
 }
@@ -238,7 +254,7 @@ Status Target::Exchange(std::span<const Command> commands, const std::vector<siz
       if (!reply) return std::unexpected(reply.error());
       replies[index] = std::move(*reply);
     } else if (std::ranges::any_of(command.words, [&](const std::string& word) {
-                 return word.size() > value_bytes_max_;
+                 return word.size() > facts_.value_bytes_max;
                })) {
       replies[index] = ErrorReply("larger than " + options_.name + "'s proto-max-bulk-len");
     } else if (!Spans(command)) {
@@ -272,16 +288,16 @@ Status Target::SendShares(std::span<const Command> commands, const Shares& share
 }
 
 uint16_t Target::SlotOf(const Command& command) const {
-  return is_cluster_ && !command.keys.empty() ? discovery::SlotOf(command.keys[0].name) : 0;
+  return facts_.is_cluster && !command.keys.empty() ? discovery::SlotOf(command.keys[0].name) : 0;
 }
 
 // Whether its keys have several leaders, or lie in several partitions. The partitions are a guess
 // once slots have moved. A wrong guess only costs time.
 bool Target::Spans(const Command& command) const {
-  if (!is_cluster_ || command.keys.size() < 2) return false;
+  if (!facts_.is_cluster || command.keys.size() < 2) return false;
   const auto home = [&](const Key& key) {
     const uint16_t slot = discovery::SlotOf(key.name);
-    return std::pair(owners_[slot], slot * partitions_ / discovery::kSlots);
+    return std::pair(owners_[slot], slot * facts_.partitions / discovery::kSlots);
   };
   return std::ranges::any_of(command.keys,
                              [&](const Key& key) { return home(key) != home(command.keys[0]); });

@@ -34,11 +34,14 @@ class Target {
  public:
   static Result<Target> Open(const client::Url& url, const TargetOptions& options = {});
   Target(Target&&) = default;
+  // The same server with connections of its own, for another thread. It connects when it is used.
+  Target Twin() const;
 
   // Runs one pipeline on each node, and returns each command's reply. An error reply is final, such
   // as OOM. If one command must be repeated, all commands on its key are, in their order. A few
   // thousand commands or a few MB make a good batch.
   Result<std::vector<Reply>> Run(std::vector<KeyCommand> commands);
+  Result<std::vector<Reply>> Run(std::span<const Command> commands);  // Each has one key.
   // The same for any commands. A transient error remains where Repeatable says so.
   Result<std::vector<Reply>> Apply(std::span<const Command> commands);
   // Sends a command without keys to one master, once.
@@ -55,13 +58,23 @@ class Target {
   bool TakesPieces(const std::string& key);
   Status UseDatabase(int database);  // Checks that it exists.
 
-  const Info& info() const { return info_; }  // Of the node that the URL names.
-  bool is_cluster() const { return is_cluster_; }
-  size_t value_bytes_max() const { return value_bytes_max_; }
+  const Info& info() const { return facts_.info; }  // Of the node that the URL names.
+  bool is_cluster() const { return facts_.is_cluster; }
+  size_t value_bytes_max() const { return facts_.value_bytes_max; }
   const std::set<int>& databases() const { return databases_; }  // Those that have been used.
-  int64_t NowMs() const { return UnixMs() + clock_ahead_ms_; }   // Never behind the server's clock.
+  // Never behind the server's clock.
+  int64_t NowMs() const { return UnixMs() + facts_.clock_ahead_ms; }
 
  private:
+  struct Facts {
+    Info info;
+    bool is_cluster = false;
+    bool is_one_redis = false;  // Several nodes, each of which serves all keys.
+    std::optional<bool> takes_pieces;
+    int64_t partitions = 1;
+    size_t value_bytes_max = 0;
+    int64_t clock_ahead_ms = 0;
+  };
   using Shares = std::map<TargetNode*, std::vector<size_t>>;
   using ChooseRepeats =
       base::FunctionRef<std::vector<size_t>(const std::vector<size_t>&, std::span<const Reply>)>;
@@ -82,13 +95,7 @@ class Target {
 
   TargetOptions options_;
   TargetNode::Traits traits_;
-  Info info_;
-  bool is_cluster_ = false;
-  bool is_one_redis_ = false;  // Several nodes, each of which serves all keys.
-  std::optional<bool> takes_pieces_;
-  int64_t partitions_ = 1;
-  size_t value_bytes_max_ = 0;
-  int64_t clock_ahead_ms_ = 0;
+  Facts facts_;
   std::vector<Address> known_;
   std::map<Address, TargetNode> nodes_;
   std::vector<TargetNode*> owners_;  // By slot.

@@ -31,6 +31,7 @@ class TargetNode {
   TargetNode(Traits traits, Address address)
       : traits_(std::move(traits)), address_(std::move(address)) {}
 
+  const Address& address() const { return address_; }
   Result<Reply> Ask(int database, const Words& words);
   // Neighbours in one transaction, database and slot stay atomic.
   Status Send(const std::vector<Routed>& commands);

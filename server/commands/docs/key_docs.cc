@@ -70,6 +70,8 @@ constexpr CommandDoc kKeyDocs[] = {
     {.name = "documents.restore", .complexity = "O(definitions)"},
     {.name = "dump", .complexity = "O(size of the value)", .arguments = "key",
      .keys = {OneKey(1, "RO access")}, .tips = "nondeterministic_output"},
+    {.name = "dump.digest", .complexity = "O(size of the value)", .arguments = "key",
+     .keys = {OneKey(1, "RO access")}, .variant_of = "dump"},
     {.name = "exists", .complexity = "O(keys)", .arguments = "key...", .keys = {KeysFrom(1, "RO")},
      .tips = "request_policy:multi_shard response_policy:agg_sum", .history = "3.0.3 Several keys"},
     {.name = "expire", .arguments = "key seconds:integer [condition(NX|XX|GT|LT)@7.0.0]",

@@ -10,6 +10,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/hashes/hash_fields.h"
 #include "server/commands/own_log.h"
+#include "storage/keyspace/digest.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/encode.h"
 #include "storage/rdb/payload.h"
@@ -204,6 +205,16 @@ void Dump(Call& call) {
   if (item == nullptr) return call.reply.Null();
   if (const std::optional<size_t> capacity = ReservePayload(call, *item))
     call.reply.Bulk(PayloadOf(*item, *capacity));
+}
+
+void DumpDigest(Call& call) {
+  const storage::Item* item = call.Find(call.args[1]);
+  if (item == nullptr) return call.reply.Null();
+  // Streams and families copy parts of their value, which take no more than its payload would.
+  const bool copies =
+      item->type() == storage::Type::kStream || item->type() == storage::Type::kFamily;
+  if (copies && !ReservePayload(call, *item)) return;
+  call.reply.Integer(storage::ShortDigest(*item));
 }
 
 void Restore(Call& call) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/call/command.h"
+#include "server/call/protocol_version.h"
 #include "server/commands/session/session_call.h"
 #include "storage/keyspace/item.h"
 
@@ -13,6 +14,7 @@ namespace server::commands {
 bool LogAsRestore(Call& call, std::string_view key, const storage::Item& item);
 
 void Dump(Call& call);
+void DumpDigest(Call& call);
 void Restore(Call& call);
 void Migrate(SessionCall& call);  // migrate.cc
 bool FindMigrateKeys(std::span<const std::string_view> args, std::vector<size_t>& indexes);
@@ -24,6 +26,9 @@ std::string PayloadOf(const storage::Item& item, size_t capacity = 0);
 inline constexpr Command kDumpCommands[] = {
     {"dump", 2, kRead, {1, 1, 1}, Dump, nullptr,
      "generic", "2.6.0", "Serialises a value for RESTORE"},
+    {"dump.digest", 2, kRead | kNoScript, {1, 1, 1}, DumpDigest, nullptr,
+     "generic", "", "Computes a hash of a key with its value and deadline", {}, {}, 0,
+     kProtocolOf050},
     {"restore", -4, kWrite | kGrows | kDangerous | Verb::kRestore, {1, 1, 1}, Restore, nullptr,
      "generic", "2.6.0", "Stores a value that DUMP has serialised"},
     {"restore-asking", -4, kWrite | kGrows | kDangerous | kAsking | Verb::kRestore, {1, 1, 1}, Restore, nullptr,

@@ -236,6 +236,20 @@ class OneServer(fixture.Backups):
             self.succeeds(self.target, "restore", self.file, "--overwrite", "--yes")
             self.assertEqual(self.target.call("MGET", "key", "extra"), [b"old", None])
 
+    def test_one_changed_key_among_many_batches_is_found_with_and_without_digests(self) -> None:
+        fixture.fill(self.source, 20_000)
+        self.succeeds(self.source, "backup", self.file)
+        self.succeeds(self.target, "restore", self.file)
+        self.assertNotIn("cmdstat_dump", self.target.info("commandstats"))
+        value = self.target.call("GET", "key:12345")
+        for rule in "+dump.digest", "-dump.digest":
+            self.target.call("ACL", "SETUSER", "default", rule)
+            for change in ("SETRANGE", "key:12345", 0, "?"), ("EXPIRE", "key:12345", 10_000):
+                self.target.call(*change)
+                self.fails("(keys: 1,", self.target, "restore", self.file)
+                self.target.call("SET", "key:12345", value)
+            self.assertEqual(self.succeeds(self.target, "restore", self.file)["keys"], 20_000)
+
     def test_a_damaged_file_changes_nothing(self) -> None:
         self.source.call("SET", "key", "precious")
         whole = self.run_admin(self.source, "backup", "-").stdout

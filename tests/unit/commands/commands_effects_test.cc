@@ -103,6 +103,23 @@ TEST_CASE(
   CHECK(Dump(leader.keyspace) == Dump(follower.keyspace));
 }
 
+TEST_CASE("commands: DUMP.DIGEST follows the value and the deadline, but not their history") {
+  Replica one(1);
+  Replica other(2);
+  const auto are_equal = [&] {
+    return one.Lead({"DUMP.DIGEST", "set"}) == other.Lead({"DUMP.DIGEST", "set"});
+  };
+  CHECK(one.Lead({"DUMP.DIGEST", "set"}) == "$-1\r\n");
+  const std::string long_member(100, 'x');
+  one.Lead({"SADD", "set", "1", "2"});
+  other.Lead({"SADD", "set", "2", long_member, "1"});
+  CHECK_FALSE(are_equal());
+  other.Lead({"SREM", "set", long_member});
+  CHECK(are_equal());
+  other.Lead({"PEXPIREAT", "set", "99999999999999"});
+  CHECK_FALSE(are_equal());
+}
+
 TEST_CASE("commands: what RESTORE made dies at the same time everywhere") {
   Replica leader(1);
   Replica follower(2);

@@ -14,7 +14,7 @@ TEST_CASE("copier: the payloads of real servers' files restore what the server l
     std::string commands;
     const auto restore = [&](RdbKey& key) {
       client::AppendCommand(commands, {"SELECT", std::to_string(key.database)});
-      client::AppendCommand(commands, TakeRestoreCommand(key));
+      client::AppendCommand(commands, TakeRestoreCommand(key).words);
       return storage::Status();
     };
     const RdbSummary summary =

@@ -1,0 +1,43 @@
+#include "tools/backup/batch_workers.h"
+
+namespace backup {
+
+storage::Status BatchWorkers::Add(copier::RdbKey key) {
+  constexpr size_t kBatchKeys = 2000;
+  filling_bytes_ += key.name.size() + key.payload.size();
+  filling_.push_back(std::move(key));
+  if (filling_.size() < kBatchKeys && filling_bytes_ < kBatchBytes) return {};
+  return Start();
+}
+
+storage::Status BatchWorkers::Finish() {
+  storage::Status status = filling_.empty() ? storage::Status() : Start();
+  while (status && !running_.empty()) status = AwaitOldest();
+  return status;
+}
+
+storage::Status BatchWorkers::Start() {
+  const size_t bytes = std::exchange(filling_bytes_, 0);
+  while (running_.size() == kWorkers ||
+         (!running_.empty() && running_bytes_ + bytes > kRunningBytesMax)) {
+    if (storage::Status status = AwaitOldest(); !status) return status;
+  }
+  auto work = [this, worker = started_ % kWorkers, taken = std::exchange(filling_, {})]() mutable {
+    Batch batch = std::move(taken);  // The future would keep it.
+    return handle_(worker, batch);
+  };
+  ++started_;
+  running_bytes_ += bytes;
+  running_.emplace_back(bytes, threads_.Run(std::move(work)));
+  // Otherwise the caller would read the next large value beside this one.
+  return bytes > kRunningBytesMax ? AwaitOldest() : storage::Status();
+}
+
+storage::Status BatchWorkers::AwaitOldest() {
+  storage::Status status = running_.front().status.get();
+  running_bytes_ -= running_.front().bytes;
+  running_.pop_front();
+  return status;
+}
+
+}  // namespace backup
