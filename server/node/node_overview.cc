@@ -1,6 +1,7 @@
 #include "server/node/node_overview.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "server/call/access.h"
@@ -62,6 +63,16 @@ overview::Sample ShardTotalsOf(Shard& shard) {
   totals.data_bytes = stats.keyspace_bytes.get();
   for (size_t i = 0; i < Histogram::kBuckets; ++i) totals.latencies.push_back(times.count(i));
   return totals;
+}
+
+overview::BusyTimes BusyTimesOf(Shard& shard) {
+  const ShardStats& stats = shard.stats();
+  const auto& task_ns = shard.loop().background().usage().task_ns;
+  return {.now_ms = shard.monotonic_ms(),
+          .loop_ms = stats.loop_busy_ms.total(),
+          .background_ms = std::reduce(task_ns.begin(), task_ns.end()) / 1'000'000,
+          .io_threads_ms = stats.io_threads_busy_ms.total(),
+          .io_threads = stats.io_threads.get()};
 }
 
 overview::Membership MembershipOf(RegistryNode::State state) {
@@ -134,6 +145,8 @@ void NodeOverview::TakeSample(uint64_t time_ms) {
     if (samples_.size() > overview::kSamplesMax) samples_.pop_front();
   };
   node_.shards.Gather<overview::Sample>(0, ShardTotalsOf, record);
+  node_.shards.Gather<overview::BusyTimes>(0, BusyTimesOf,
+                                           std::bind_front(&overview::BusyWatch::Add, &busy_));
 }
 
 void NodeOverview::WatchProgress() {
@@ -230,6 +243,7 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.clients = static_cast<uint64_t>(shards.shared().clients.count());
   facts.clients_max = static_cast<uint64_t>(shards.shared().clients.count_max());
   facts.commands_per_second = sampler_.Read().commands_per_second;
+  facts.busy = busy_.facts();
   // A node without replicas has nothing to save, so no later save could end the finding.
   const Topology& topology = *shards[0].state().topology;
   const auto is_here = [&topology](const PartitionPlacement& placement) {

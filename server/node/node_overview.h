@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 
+#include "server/commands/overview/busy_watch.h"
 #include "server/commands/overview/overview_api.h"
 #include "server/commands/overview/timeline.h"
 #include "server/info/probes.h"
@@ -51,6 +52,7 @@ class NodeOverview {
   uint64_t ticked_ms_ = 0;
   overview::Sample totals_;  // Since the start, as of the last sample.
   std::deque<overview::Sample> samples_;
+  overview::BusyWatch busy_;
   overview::EventFinder finder_;
   uint64_t found_version_ = 0;  // Changes with the inputs of finder_, other than the topology.
   TopologyPtr found_topology_;

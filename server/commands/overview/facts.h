@@ -55,6 +55,20 @@ inline constexpr std::string_view kCommonSettings[] = {
     "profile",   "maxmemory-policy",    "appendonly",    "heal-with-misses",
     "databases", "election-timeout-ms", "cluster-secret"};
 
+// See BusyWatch. The percentages are of the last kSampleMs.
+struct BusyFacts {
+  uint64_t loop_percent = 0;  // Of the busiest event loop.
+  uint64_t io_threads = 0;
+  uint64_t io_threads_percent = 0;  // Their mean.
+  bool loop_limits = false;
+  bool io_threads_limit = false;
+
+  static auto Fields(auto& self) {
+    return std::tie(self.loop_percent, self.io_threads, self.io_threads_percent, self.loop_limits,
+                    self.io_threads_limit);
+  }
+};
+
 // A node's report on itself. A limit, port or time of 0 means that there is none.
 struct NodeFacts {
   std::string version;
@@ -92,6 +106,7 @@ struct NodeFacts {
   bool lacks_password = false;
   uint64_t time_ms = 0;
   bool master_service_failing = false;
+  BusyFacts busy;
 
   static auto Fields(auto& self) {
     return std::tie(
@@ -102,7 +117,7 @@ struct NodeFacts {
         self.certificate_expires_s, self.replicas, self.memory_limit_bytes, self.why_unready,
         self.tasks, self.data_does_not_fit, self.unreadable_keys, self.tiering,
         self.tiering_limit_bytes, self.hits, self.misses, self.disk_hits, self.common_settings,
-        self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing);
+        self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing, self.busy);
   }
 };
 

@@ -131,6 +131,15 @@ constexpr NodeRule kNodeRules[] = {
      },
      "Over 90 percent of maxclients are connected to %.", "",
      "Look for leaked connections with CLIENT LIST, and then set timeout or raise maxclients."},
+    {"event-loop-busy", Severity::kWarning,
+     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->busy.loop_limits; },
+     "An event loop of % has been over 90 percent busy for 30 seconds, so commands wait.", "",
+     "Look for slow commands in SLOWLOG on %. If it uses no I/O thread, raise its CPU limit or "
+     "io-threads. Otherwise use a cluster with more partitions."},
+    {"io-threads-busy", Severity::kWarning,
+     [](const NodeRow& n, uint64_t) { return n.facts && n.facts->busy.io_threads_limit; },
+     "The I/O threads of % have been over 90 percent busy for 30 seconds, so commands wait.", "",
+     "Raise the CPU limit or io-threads of %, or let clients send pipelines."},
     {"certificate-expiring", Severity::kWarning,
      [](const NodeRow& n, uint64_t now_ms) {
        return n.facts && n.facts->certificate_expires_s != 0 &&

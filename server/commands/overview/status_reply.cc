@@ -110,6 +110,16 @@ void WriteNode(const NodeRow& row, bool clustered, resp::Writer& out) {
   row.facts ? map.Number("keys", row.keys) : map.Key("keys").Null();
   reported("clients", &NodeFacts::clients);
   reported("commands-per-second", &NodeFacts::commands_per_second);
+  for (const auto& [name, figure] :
+       {std::pair("event-loop-busy-percent", &BusyFacts::loop_percent),
+        std::pair("io-threads", &BusyFacts::io_threads),
+        std::pair("io-threads-busy-percent", &BusyFacts::io_threads_percent)}) {
+    if (row.facts) {
+      map.Number(name, row.facts->busy.*figure);
+    } else {
+      map.Key(name).Null();
+    }
+  }
   reported("hits", &NodeFacts::hits);
   reported("misses", &NodeFacts::misses);
   reported("disk-hits", &NodeFacts::disk_hits);

@@ -11,6 +11,7 @@ interface ClusterNode {
   'last-heard-ms': number | null; 'uptime-s': number | null; 'memory-bytes': number | null;
   'data-bytes': number | null; 'data-limit-bytes': number | null; 'disk-free-bytes': number | null;
   clients: number | null; 'commands-per-second': number | null; leaders: number; replicas: number;
+  'event-loop-busy-percent': number | null; 'io-threads': number | null; 'io-threads-busy-percent': number | null;
 }
 
 interface Replica { node: number; state: string; lag: number | null }

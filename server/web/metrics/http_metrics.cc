@@ -64,6 +64,19 @@ void OverviewMetrics(const overview::Gauges& gauges, Exposition& out) {
   out.Gauge("last_backup_size_bytes", "Size of that backup.", static_cast<double>(backup->bytes));
 }
 
+void Threads(const ShardGroup& shards, Exposition& out) {
+  const auto seconds = [](const Counter& ms) { return static_cast<double>(ms.total()) / 1e3; };
+  out.Begin(Type::kCounter, "event_loop_busy_seconds_total",
+            "Time in which this event loop has not waited, including its background work.");
+  for (const auto& shard : shards)
+    out.Sample(seconds(shard->stats().loop_busy_ms), {{"thread", std::to_string(shard->index())}});
+  out.Begin(Type::kCounter, "io_threads_busy_seconds_total",
+            "Time in which the I/O threads have not waited, added up.");
+  out.Sample(seconds(shards[0].stats().io_threads_busy_ms));
+  out.Gauge("io_threads", "I/O threads that are in use.",
+            static_cast<double>(shards.Sum(&ShardStats::io_threads)));
+}
+
 struct Total {
   std::string_view name;
   std::string_view help;
@@ -329,6 +342,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
     for (const auto& shard : shards) sum += (shard->stats().*total.counter).total();
     out.Counter(total.name, total.help, sum);
   }
+  Threads(shards, out);
   Databases(reports, out);
   KeyReport keys;
   for (const auto& report : reports) keys.Add(report->keys);

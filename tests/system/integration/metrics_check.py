@@ -26,6 +26,7 @@ NUMBER = re.compile(r"-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$")
 WANTED = {
     "loomcache_info", "loomcache_ready", "process_cpu_seconds_total", "process_resident_memory_bytes",
     "loomcache_memory_dataset_bytes", "loomcache_clients_connected", "loomcache_commands_total",
+    "loomcache_event_loop_busy_seconds_total", "loomcache_io_threads", "loomcache_io_threads_busy_seconds_total",
     "loomcache_keys", "loomcache_expired_keys_total", "loomcache_evicted_keys_total",
     "loomcache_command_duration_seconds", "loomcache_wal_sync_seconds", "loomcache_commit_wait_seconds",
     "loomcache_checkpoints_total", "loomcache_raft_term", "loomcache_raft_leader",

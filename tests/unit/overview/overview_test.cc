@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 
+#include "server/commands/overview/busy_watch.h"
 #include "server/commands/overview/progress_watch.h"
 #include "server/commands/overview/status.h"
 #include "server/commands/overview/timeline.h"
@@ -101,6 +102,8 @@ TEST_CASE("overview: each trouble that a node reports has its finding") {
   CHECK(codes_after([](NodeFacts& n) { n.oldest_lock_ms = 60'000; }) == "transaction-stuck");
   CHECK(codes_after([](NodeFacts& n) { n.disk_bytes = 100; }) == "disk-filling");
   CHECK(codes_after([](NodeFacts& n) { n.clients = n.clients_max = 99; }) == "too-many-clients");
+  CHECK(codes_after([](NodeFacts& n) { n.busy.loop_limits = true; }) == "event-loop-busy");
+  CHECK(codes_after([](NodeFacts& n) { n.busy.io_threads_limit = true; }) == "io-threads-busy");
   CHECK(codes_after([](NodeFacts& n) { n.master_service_failing = true; }) ==
         "master-service-failing");
   CHECK(codes_after([](NodeFacts& n) { n.certificate_expires_s = 1; }) == "certificate-expiring");
@@ -231,6 +234,27 @@ TEST_CASE("overview: a death, an election and a split are events") {
   CHECK(events[0].text == "Node a:1 stopped answering.");
   CHECK(events[1].text == "Node b:1 now leads partition 0.");
   CHECK(events[2].kind == "split");
+}
+
+TEST_CASE("busy watch: a thread is the limit after 30 busy seconds, without background work") {
+  BusyWatch watch;
+  BusyTimes times{.io_threads = 2};
+  const auto run = [&](int samples, const BusyTimes& each) {
+    for (int i = 0; i < samples; ++i) {
+      times.now_ms += kSampleMs;
+      times.loop_ms += each.loop_ms;
+      times.background_ms += each.background_ms;
+      times.io_threads_ms += each.io_threads_ms;
+      watch.Add({times, {.now_ms = times.now_ms}});
+    }
+    return watch.facts();
+  };
+  CHECK(run(10, {.loop_ms = kSampleMs, .background_ms = kSampleMs / 2}).loop_percent == 50);
+  CHECK_FALSE(run(5, {.loop_ms = kSampleMs}).loop_limits);
+  CHECK(run(1, {.loop_ms = kSampleMs, .io_threads_ms = kSampleMs}).loop_limits);
+  CHECK(watch.facts().io_threads_percent == 50);
+  CHECK_FALSE(run(1, {.io_threads_ms = 2 * kSampleMs}).loop_limits);
+  CHECK(run(5, {.io_threads_ms = 2 * kSampleMs}).io_threads_limit);
 }
 
 }  // namespace

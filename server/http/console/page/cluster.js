@@ -24,7 +24,9 @@ function nodeCard(node, index, status) {
   if (node['uptime-s'] !== null) {
     figures.push(['Commands', `${format.compact(node['commands-per-second'])}/s`], ['Clients', format.count(node.clients)],
         ['Memory', format.size(node['memory-bytes'])], ['Data', format.size(data) + (limit ? ` of ${format.size(limit)}` : '')],
-        ['Disk free', format.size(node['disk-free-bytes'])], ['Uptime', format.seconds(node['uptime-s'])]);
+        ['Disk free', format.size(node['disk-free-bytes'])], ['Uptime', format.seconds(node['uptime-s'])],
+        ['Event loop', `${node['event-loop-busy-percent']}% busy`]);
+    if (node['io-threads']) figures.push(['I/O threads', `${node['io-threads']}, ${node['io-threads-busy-percent']}% busy`]);
   }
   if (node.version) figures.push(['Version', readable(node.version)]);
   return h('article', `card node ${node.health}`,
