@@ -113,8 +113,10 @@ loom_program(crash_network SOURCES harness/crash/network/main.cc LINK loom_crash
 add_library(crash_clock SHARED harness/crash/clock_shim.cc)
 target_link_libraries(crash_clock PRIVATE ${CMAKE_DL_LIBS})
 
-loom_library(loom_load SOURCES bench/load/*.cc EXCLUDE "/main.cc$" LINK loom_discovery loom_test_client)
+loom_library(loom_load SOURCES bench/load/*.cc EXCLUDE "/main.cc$" LINK loom_discovery loom_test_client
+             PkgConfig::OPENSSL)
 loom_program(bench_client SOURCES bench/load/main.cc LINK loom_load CLI11::CLI11 nlohmann_json::nlohmann_json)
+loom_program(bench_brake SOURCES bench/brake/main.cc LINK CLI11::CLI11)
 loom_program(floor_server SOURCES bench/floor/main.cc LINK PkgConfig::UV)
 
 # The whole-cluster simulator; the cluster itself is in tests/simulation/cluster.

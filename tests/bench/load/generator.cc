@@ -1,19 +1,14 @@
 #include "tests/bench/load/generator.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <optional>
 #include <utility>
 
 #include "discovery/slots.h"
-#include "discovery/static_seeds.h"
+#include "tests/bench/load/link.h"
 #include "tests/bench/load/reply_scanner.h"
 #include "tests/bench/load/slot_owners.h"
 
@@ -22,32 +17,10 @@ namespace {
 
 using std::chrono::steady_clock;
 
-int ConnectTo(const std::string& node) {
-  const auto endpoint = discovery::ParseEndpoint(node);
-  sockaddr_in address = {};
-  address.sin_family = AF_INET;
-  if (!endpoint || inet_pton(AF_INET, endpoint->host.c_str(), &address.sin_addr) != 1) return -1;
-  address.sin_port = htons(endpoint->port);
-  const int file = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  if (file < 0) return -1;
-  if (connect(file, reinterpret_cast<sockaddr*>(&address), sizeof address) != 0) {
-    close(file);
-    return -1;
-  }
-  const int on = 1;
-  setsockopt(file, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  return file;
-}
-
 struct Connection {
-  explicit Connection(int socket_file) : file(socket_file) {}
-  ~Connection() { close(file); }
-  Connection(const Connection&) = delete;
-  Connection& operator=(const Connection&) = delete;
-
   bool idle() const { return replies_due == 0; }
 
-  const int file;
+  Link link;
   uint32_t node = 0;
   uint32_t replies_due = 0;
   uint32_t operations = 0;  // Of the batch that is under way.
@@ -99,12 +72,12 @@ class Generator {
   bool Connect() {
     for (uint32_t i = 0; i < options_.connections; ++i) {
       const uint32_t node = i % static_cast<uint32_t>(options_.nodes.size());
-      const int file = ConnectTo(options_.nodes[node]);
-      if (file < 0) return false;
-      connections_.push_back(std::make_unique<Connection>(file));
+      connections_.push_back(std::make_unique<Connection>());
+      Link& link = connections_.back()->link;
+      if (!link.Connect(options_.nodes[node], tls_.get())) return false;
       connections_.back()->node = node;
       epoll_event event = {.events = EPOLLIN, .data = {.ptr = connections_.back().get()}};
-      epoll_ctl(epoll_, EPOLL_CTL_ADD, file, &event);
+      epoll_ctl(epoll_, EPOLL_CTL_ADD, link.file(), &event);
     }
     return true;
   }
@@ -195,15 +168,13 @@ class Generator {
   }
 
   void Flush(Connection& connection) {
-    const ssize_t sent = send(connection.file, connection.out.data(), connection.out.size(),
-                              MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent > 0) connection.out.erase(0, static_cast<size_t>(sent));
+    connection.out.erase(0, connection.link.Send(connection.out));
     const bool wants_room = !connection.out.empty();
     if (wants_room == connection.waits_for_room) return;
     connection.waits_for_room = wants_room;
     epoll_event event = {.events = wants_room ? EPOLLIN | EPOLLOUT : EPOLLIN,
                          .data = {.ptr = &connection}};
-    epoll_ctl(epoll_, EPOLL_CTL_MOD, connection.file, &event);
+    epoll_ctl(epoll_, EPOLL_CTL_MOD, connection.link.file(), &event);
   }
 
   // Until the timetable asks for the next request, if somebody is idle to send it.
@@ -236,17 +207,12 @@ class Generator {
   }
 
   bool Receive(Connection& connection) {
-    char buffer[65536];
-    const ssize_t count = recv(connection.file, buffer, sizeof buffer, MSG_DONTWAIT);
-    if (count == 0 || (count < 0 && errno != EAGAIN)) return false;
-    if (count < 0) return true;
-    connection.in.append(buffer, static_cast<size_t>(count));
+    if (!connection.link.Receive(connection.in)) return false;
 
     size_t at = 0;
     const std::string_view all = connection.in;
     while (connection.replies_due > 0) {
-      const std::optional<Reply> reply =
-          options_.workload.memcached ? ScanMemcached(all.substr(at)) : ScanResp(all.substr(at));
+      const std::optional<Reply> reply = Scan(all.substr(at));
       if (!reply) break;
       Count(*reply, connection);
       at += reply->size;
@@ -255,6 +221,11 @@ class Generator {
     connection.in.erase(0, at);
     if (connection.replies_due == 0 && connection.operations > 0) Finish(connection);
     return true;
+  }
+
+  std::optional<Reply> Scan(std::string_view bytes) const {
+    if (options_.workload.http) return ScanHttp(bytes);
+    return options_.workload.memcached ? ScanMemcached(bytes) : ScanResp(bytes);
   }
 
   void Count(const Reply& reply, Connection& connection) {
@@ -306,6 +277,7 @@ class Generator {
   const GeneratorOptions options_;
   Workload workload_;
   const int epoll_;
+  const TlsContext tls_ = options_.tls ? MakeTlsContext() : nullptr;
   std::vector<uint32_t> owners_;  // By slot, an index into nodes; empty without a cluster.
   std::vector<std::unique_ptr<Connection>> connections_;
   uint64_t sent_ = 0;  // Or shed.

@@ -15,6 +15,7 @@ namespace load {
 struct GeneratorOptions {
   std::vector<std::string> nodes;  // "host:port"
   bool cluster = false;            // Keys go to the nodes that CLUSTER SLOTS names.
+  bool tls = false;                // The server's certificate is not checked.
   uint32_t connections = 50;
   uint32_t pipeline = 1;
   uint64_t requests = 0;   // Ends after so many,

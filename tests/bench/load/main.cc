@@ -29,6 +29,7 @@ load::GeneratorOptions Parse(int argc, char** argv) {
   app.add_option("--pipeline", options.pipeline)->check(CLI::PositiveNumber);
   app.add_option("--phases", options.phases)->delimiter(',');
   app.add_option("--cluster", options.cluster);
+  app.add_option("--tls", options.tls);
   app.add_option("--connections", options.connections);
   app.add_option("--requests", options.requests);
   app.add_option("--seconds", options.seconds);
@@ -47,6 +48,7 @@ load::GeneratorOptions Parse(int argc, char** argv) {
   app.add_option("--hottest", workload.hottest);
   app.add_option("--write-percent", workload.write_percent);
   app.add_option("--memcached", workload.memcached);
+  app.add_option("--http", workload.http);
   app.add_option("--seed", workload.seed);
   app.add_option("--ttl", workload.ttl_s);
   app.add_option("--values", values)->check(CLI::IsMember({"keyed", "random"}));

@@ -47,4 +47,21 @@ std::optional<Reply> ScanMemcached(std::string_view bytes) {
   return Reply{Reply::Kind::kValue, size, bytes.substr(begin, length)};
 }
 
+std::optional<Reply> ScanHttp(std::string_view bytes) {
+  constexpr std::string_view kLength = "\r\nContent-Length: ";
+  const size_t head_end = bytes.find("\r\n\r\n");
+  if (head_end == std::string_view::npos) return std::nullopt;
+  const std::string_view head = bytes.substr(0, head_end);
+  const size_t at = head.find(kLength);
+  const size_t length =
+      at == std::string_view::npos ? 0 : std::strtoull(&head[at + kLength.size()], nullptr, 10);
+  const size_t size = head_end + 4 + length;
+  if (size > bytes.size()) return std::nullopt;
+  const std::string_view body = bytes.substr(head_end + 4, length);
+  if (head.starts_with("HTTP/1.1 200")) return Reply{Reply::Kind::kValue, size, body};
+  if (head.starts_with("HTTP/1.1 404")) return Reply{Reply::Kind::kMiss, size, {}};
+  return Reply{head.starts_with("HTTP/1.1 2") ? Reply::Kind::kOther : Reply::Kind::kError, size,
+               head.substr(0, head.find('\r'))};
+}
+
 }  // namespace load

@@ -24,5 +24,7 @@ struct Reply {
 std::optional<Reply> ScanResp(std::string_view bytes);
 // The same in memcached's text protocol, for `set` and for `get` of one key.
 std::optional<Reply> ScanMemcached(std::string_view bytes);
+// The same for a response of HTTP that has no chunks.
+std::optional<Reply> ScanHttp(std::string_view bytes);
 
 }  // namespace load

@@ -12,6 +12,9 @@
 namespace load {
 namespace {
 
+constexpr std::string_view kHttpHead =
+    " HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: bench_client\r\nAccept: */*\r\n";
+
 std::string Bulk(const std::string& text) {
   return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n";
 }
@@ -128,6 +131,8 @@ bool Workload::IsValueOf(std::string_view key, std::string_view value) {
 void Workload::AppendGet(const std::string& key, std::string& out) const {
   if (options_.memcached) {
     out.append("get ").append(key).append("\r\n");
+  } else if (options_.http) {
+    out.append("GET /v1/keys/").append(key).append(kHttpHead).append("\r\n");
   } else {
     out.append("*2\r\n$3\r\nGET\r\n").append(Bulk(key));
   }
@@ -136,6 +141,12 @@ void Workload::AppendGet(const std::string& key, std::string& out) const {
 void Workload::AppendSet(const std::string& key, std::string& out) {
   const std::string size = std::to_string(options_.value_bytes);
   const std::string ttl = std::to_string(options_.ttl_s);
+  if (options_.http) {
+    out.append("PUT /v1/keys/").append(key).append(kHttpHead);
+    if (options_.ttl_s > 0) out.append("X-TTL: ").append(ttl).append("\r\n");
+    out.append("Content-Length: ").append(size).append("\r\n\r\n").append(ValueFor(key));
+    return;
+  }
   if (options_.memcached) {
     out.append("set ").append(key).append(" 0 ").append(ttl).append(" ");
   } else if (options_.ttl_s > 0) {

@@ -41,10 +41,11 @@ struct WorkloadOptions {
   uint32_t write_percent = 0;  // This share of the gets become sets.
   uint32_t ttl_s = 0;
   bool memcached = false;  // Its text protocol instead of RESP.
+  bool http = false;       // The routes under /v1/keys/ instead of RESP.
 
   // Whether commands are encoded one by one, instead of in advance.
   bool is_varied() const {
-    return values != Values::kConstant || write_percent > 0 || ttl_s > 0 || memcached;
+    return values != Values::kConstant || write_percent > 0 || ttl_s > 0 || memcached || http;
   }
 };
 

@@ -162,7 +162,7 @@ def probe(nodes: str, **options: Any) -> Iterator[Sample]:
                           stdout=subprocess.PIPE) as client:
         time.sleep(0.05)  # It must have connected before the block begins.
         yield sample
-        sample.update(json.loads(client.communicate()[0]))
+        sample.update(json.loads(client.communicate()[0].splitlines()[-1]))
     if error := sample.pop("first_error"):
         print(f"bench_client: {error}", file=sys.stderr)
 

@@ -18,7 +18,7 @@ TLS_CLIENTS, TLS_KEYS, TLS_BYTES = 20, 10_000, 1000
 
 def one_server(options: argparse.Namespace, table: Table) -> None:
     defaults = Setup((), {}, real_redis.single)
-    settings = _tls_settings(options.dir)
+    settings = tls_settings(options.dir)
     tls = Setup((*real_redis.IN_MEMORY, *settings), {"serves": ["tls"]}, _with_tls_port, settings)
     side_by_side.compare(options, table, [
         Row("all of redis-benchmark", defaults, _suite, 0.9),
@@ -28,7 +28,7 @@ def one_server(options: argparse.Namespace, table: Table) -> None:
     ])
 
 
-def _tls_settings(folder: str) -> list[str]:
+def tls_settings(folder: str) -> list[str]:
     subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key -out cert"
                    " -subj /CN=bench".split(), cwd=folder, check=True, capture_output=True)
     return ["--tls-cert-file", f"{folder}/cert", "--tls-key-file", f"{folder}/key", "--tls-auth-clients", "no"]

@@ -64,7 +64,7 @@ end
 class SourceFile:
     """An RDB file of mixed data, written by redis-server."""
 
-    def __init__(self, options: Any) -> None:
+    def __init__(self, options: Any, file_bytes: int = FILE_BYTES) -> None:
         self.directory = options.dir
         self.path = os.path.join(options.dir, "source.rdb")
         self.users = 0
@@ -75,7 +75,7 @@ class SourceFile:
         with real_redis.single(os.path.join(options.dir, "source"), "--bind", "127.0.0.1") as fleet:
             node = fleet.servers[0]
             bytes_per_call = self._grow(node, 1)
-            size = self._grow(node, math.ceil(options.scaled(FILE_BYTES) / bytes_per_call) - 1)
+            size = self._grow(node, math.ceil(options.scaled(file_bytes) / bytes_per_call) - 1)
             self.keys = node.call("DBSIZE")
         self.label = f"{size / 1e6:,.0f} MB with {self.keys:,} keys"
 

@@ -50,6 +50,10 @@ def _node_js() -> str | None:
     return None if shutil.which("npm") else "Node.js is missing: install it with npm"
 
 
+def _root() -> str | None:
+    return None if os.geteuid() == 0 else "it takes root, for the brake"
+
+
 def _control_groups() -> str | None:
     parent, limit = container.own_control_group()
     group = parent / f"loomcache-{os.getpid()}"
@@ -80,6 +84,10 @@ EVICTION = f"tests/run measure eviction --trace {WEB07}"
 
 SECTIONS = (
     Section("commands", 16, f"tools/bench commands --pin --rounds 1 --scale 0.1 {PEERS} --only '{COMMANDS}'", runs=5),
+    Section("ceiling", 450, "tools/bench ceiling --rounds 3", needs=(_root,), runs=1),
+    Section("http", 30, "tools/bench http --rounds 5 --scale 0.15", runs=1),
+    Section("bulk", 330, "tools/bench bulk --rounds 3 --scale 0.4", runs=1),
+    Section("crowds", 150, f"tools/bench crowds --rounds 3 {PEERS}", f"{BRIEFLY} --only '.* 90 .*'", runs=1),
     Section("defaults", 700, f"tools/bench defaults --rounds 5 --scale 0.3 {PEERS} {AS_IN_CONTAINERS}",
             needs=(_applications, _control_groups), runs=1),
     Section("grown", 240, "tools/bench grown --rounds 5 --scale 0.3 --peer valkey --variant='--partitions 1' "

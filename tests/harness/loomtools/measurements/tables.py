@@ -66,6 +66,29 @@ def with_and_without_io_uring(result: Result) -> Rows:
               for work, lines in by_system(result, "work").items())]
 
 
+def ceiling(result: Result) -> Rows:
+    lines, [summary] = result.lines("work"), result.lines("system")
+    return [*pick(lines, {"serial time, µs": "work", OURS: "serial us", VALKEY: f"serial us of {VALKEY}",
+                          "÷ Valkey": "ratio",
+                          "total CPU ÷ Valkey with one thread": "total CPU against one thread of the peer"}),
+            ["geometric mean", "", "", show(summary["geometric mean"]), ""]]
+
+
+def http_keys(result: Result) -> Rows:
+    return pick(result.lines("work"), {"CPU µs": "work", "RESP": "RESP CPU us/op", "HTTP": "HTTP CPU us/op",
+                                       "ratio": "ratio"})
+
+
+def bulk(result: Result) -> Rows:
+    return [[f"{result.lines('work')[0]['data']}, in seconds", OURS, VALKEY, "÷ Valkey"],
+            *([work, show(lines[OURS]["s"]), show(lines[VALKEY]["s"]), ratio(lines[OURS]["s"], lines[VALKEY]["s"])]
+              for work, lines in by_system(result, "work").items())]
+
+
+def crowds(result: Result) -> Rows:
+    return pick(result.lines("work"), {name: name for name in ("work", *SYSTEMS)})
+
+
 def grown(result: Result) -> Rows:
     systems = {"one partition": ONE_PARTITION, "split": OURS, "split, `keep-together no`": "--keep-together no"}
     return [["work", *systems, "split ÷ one partition"],
@@ -343,6 +366,10 @@ def json_changes(result: Result) -> Rows:
 
 TABLES = {
     "commands": Table(commands, ["commands"]),
+    "ceiling": Table(ceiling, ["ceiling"]),
+    "http": Table(http_keys, ["http"]),
+    "bulk": Table(bulk, ["bulk"]),
+    "crowds": Table(crowds, ["crowds"]),
     "one-server": Table(with_and_without_io_uring, ["one-server"]),
     "defaults": Table(with_and_without_io_uring, ["defaults"]),
     "grown": Table(grown, ["grown"]),
