@@ -22,6 +22,12 @@ storage::Status BatchWorkers::Start() {
          (!running_.empty() && running_bytes_ + bytes > kRunningBytesMax)) {
     if (storage::Status status = AwaitOldest(); !status) return status;
   }
+  // The caller must not read the next large value beside this one. And each thread's heap would
+  // keep the memory of one.
+  if (bytes > kRunningBytesMax) {
+    Batch batch = std::exchange(filling_, {});
+    return handle_(0, batch);
+  }
   auto work = [this, worker = started_ % kWorkers, taken = std::exchange(filling_, {})]() mutable {
     Batch batch = std::move(taken);  // The future would keep it.
     return handle_(worker, batch);
@@ -29,8 +35,7 @@ storage::Status BatchWorkers::Start() {
   ++started_;
   running_bytes_ += bytes;
   running_.emplace_back(bytes, threads_.Run(std::move(work)));
-  // Otherwise the caller would read the next large value beside this one.
-  return bytes > kRunningBytesMax ? AwaitOldest() : storage::Status();
+  return {};
 }
 
 storage::Status BatchWorkers::AwaitOldest() {

@@ -25,7 +25,7 @@ class BatchWorkers {
   static_assert(kBatchBytes <= copier::kLargePayloadBytesMin);
 
   using Batch = std::vector<copier::RdbKey>;
-  // It runs on another thread. `worker` is below kWorkers, and has one batch at a time.
+  // It may run on any thread. `worker` is below kWorkers, and has one batch at a time.
   using Handle = std::function<storage::Status(size_t worker, Batch& batch)>;
 
   explicit BatchWorkers(Handle handle) : handle_(std::move(handle)) {}

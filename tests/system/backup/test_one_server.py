@@ -246,7 +246,7 @@ class OneServer(fixture.Backups):
             self.target.call("ACL", "SETUSER", "default", rule)
             for change in ("SETRANGE", "key:12345", 0, "?"), ("EXPIRE", "key:12345", 10_000):
                 self.target.call(*change)
-                self.fails("(keys: 1,", self.target, "restore", self.file)
+                self.fails("keys: 1,", self.target, "restore", self.file)
                 self.target.call("SET", "key:12345", value)
             self.assertEqual(self.succeeds(self.target, "restore", self.file)["keys"], 20_000)
 
