@@ -177,7 +177,8 @@ def _start(systems: Contestants, machine: Machine, shape: str, peer_name: str, p
                                serves=["tls"], directory=folder())
         elif program == peer:
             log = ["--appendonly", "yes", "--appendfsync", "always"] if shape == "store" else []
-            fleet = real_redis.Replicated(folder(), *log, *settings, program=program)
+            fleet = real_redis.Replicated(folder(), *log, program=program)
+            fleet.servers[0].command += settings  # The replicas' I/O threads would only spin.
         else:
             fleet = Deployment(program, [*SHAPES[shape], *settings], view="one-redis", directory=folder())
         systems.fleets[name] = systems.enter_context(fleet)
@@ -209,10 +210,15 @@ def ceiling(options: argparse.Namespace, table: Table) -> None:
 
     def show(name: str, system: str, found: dict[str, measure.Sample]) -> None:
         own, theirs = found[system], found[peer_name]
-        ratios.setdefault(system, []).append(own["serial_us"] / theirs["serial_us"])
+        ratio = own["serial_us"] / theirs["serial_us"]
+        # On a machine that is too small for the row, the peer's main thread spins until its I/O thread gets a core.
+        peer_spins = theirs["serial_us"] > found[unthreaded]["serial_us"]
+        if rows[name].shape == "single" and not peer_spins:
+            ratios.setdefault(system, []).append(ratio)
         total_ratio = own["total_us"] / found[unthreaded]["total_us"]
         table.line({"work": name, "system": system, "serial us": own["serial_us"],
-                    f"serial us of {peer_name}": theirs["serial_us"], "ratio": show_ratio(ratios[system][-1]),
+                    f"serial us of {peer_name}": theirs["serial_us"],
+                    "ratio": "cannot tell" if peer_spins else show_ratio(ratio),
                     "ops/s": own["rps"], f"ops/s of {peer_name}": theirs["rps"],
                     "total CPU against one thread of the peer": show_ratio(total_ratio)})
 
@@ -228,5 +234,5 @@ def ceiling(options: argparse.Namespace, table: Table) -> None:
                     show(name, system, found)
     for system, each in ratios.items():
         table.line({"system": system, "threads": machine.threads, "brake": "yes" if machine.brakes else "no",
-                    "geometric mean": show_ratio(statistics.geometric_mean(each), ("<=", 0.5)),
+                    "geometric mean of one server": show_ratio(statistics.geometric_mean(each), ("<=", 0.5)),
                     "worst": show_ratio(max(each), ("<=", 0.8))})

@@ -1,6 +1,7 @@
 """The tables of the manual. Each function picks and condenses what its sections have printed."""
 
 import re
+import statistics
 from collections.abc import Iterable
 
 from .pages import Rows, Table
@@ -67,11 +68,13 @@ def with_and_without_io_uring(result: Result) -> Rows:
 
 
 def ceiling(result: Result) -> Rows:
-    lines, [summary] = result.lines("work"), result.lines("system")
+    """Without the rows of three nodes, which need more cores than two."""
+    lines = [line for line in result.lines("work") if "at the master" not in line["work"]]
+    mean = statistics.geometric_mean(number(line["ratio"]) for line in lines)
     return [*pick(lines, {"serial time, µs": "work", OURS: "serial us", VALKEY: f"serial us of {VALKEY}",
                           "÷ Valkey": "ratio",
                           "total CPU ÷ Valkey with one thread": "total CPU against one thread of the peer"}),
-            ["geometric mean", "", "", show(summary["geometric mean"]), ""]]
+            ["geometric mean", "", "", show(mean), ""]]
 
 
 def http_keys(result: Result) -> Rows:
