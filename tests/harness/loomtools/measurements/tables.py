@@ -69,7 +69,8 @@ def with_and_without_io_uring(result: Result) -> Rows:
 
 def ceiling(result: Result) -> Rows:
     """Without the rows of three nodes, which need more cores than two."""
-    lines = [line for line in result.lines("work") if "at the master" not in line["work"]]
+    lines = [line for line in result.lines("work")
+             if "at the master" not in line["work"] and line["ratio"] != "cannot tell"]
     mean = statistics.geometric_mean(number(line["ratio"]) for line in lines)
     return [*pick(lines, {"serial time, µs": "work", OURS: "serial us", VALKEY: f"serial us of {VALKEY}",
                           "÷ Valkey": "ratio",
