@@ -5,6 +5,7 @@
 
 #include "base/parse_number.h"
 #include "server/transfer/redis/rdb_format.h"
+#include "server/transfer/redis/rdb_keys.h"
 #include "storage/rdb/crc64.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
@@ -14,11 +15,7 @@ namespace backup {
 
 RdbRelay::RdbRelay(uint64_t size, const Fields& fields, std::string records)
     : size_(size), fields_(std::move(records)) {
-  for (const auto& [name, value] : fields) {
-    storage::rdb::AppendFixed(fields_, server::RdbOpcode::kAux);
-    storage::rdb::AppendString(fields_, name, storage::rdb::Compression::kNone);
-    storage::rdb::AppendString(fields_, value, storage::rdb::Compression::kNone);
-  }
+  for (const auto& [name, value] : fields) server::AppendRdbAux(fields_, name, value);
 }
 
 // The name, the length of the digits, the digits, and the opcode that ends the file.

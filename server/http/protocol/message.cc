@@ -104,7 +104,7 @@ std::string FormatDate(int64_t unix_s) {
   const auto day = std::chrono::floor<std::chrono::days>(time);
   const std::chrono::year_month_day date(day);
   const std::chrono::hh_mm_ss clock(time - day);
-  // Each response needs it, and the library's functions take ten times as long.
+  // Each response needs it, so no format string is parsed.
   std::string text = "Ddd, 00 Mmm 0000 00:00:00 GMT";
   const auto put = [&text](size_t end, int64_t number) {
     for (; number != 0; number /= 10) text[--end] = static_cast<char>('0' + number % 10);

@@ -76,7 +76,7 @@ Socket::~Socket() {
 
 bool Socket::Read(std::span<char> buffer, SocketBatch* batch) {
   batch_ = batch;
-  buffer_ = BufferOf({buffer.data(), buffer.size()});
+  ReplaceBuffer(buffer);
   if (session_ && !SendOutput()) return false;  // Sends the ClientHello.
   const auto allocate = [](uv_handle_t* handle, size_t, uv_buf_t* into) {
     // Without a buffer, libuv reads nothing and reports the readable socket with UV_ENOBUFS.
