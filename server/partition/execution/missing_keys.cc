@@ -55,13 +55,7 @@ void MissingKeys::TakeBackEffect(int database, std::span<const std::string_view>
     if (effect[0] == kLedgerMarker) Add(storage::kLedgerDatabase, effect[1]);
     if (effect[0] == kPositionMarker) is_unknown_ = true;
     if (effect[0] != kSlotsMarker) return;
-    // Any other edit changes the state of its move too, on which the later edits depend.
-    const SlotEdit edit = SlotEditOf(effect);
-    if (edit.kind != SlotEdit::Kind::kKeys) is_unknown_ = true;
-    for (const KeyChange& change : edit.changes) {
-      if (change.kind != KeyChange::Kind::kDelete) is_unknown_ = true;
-      Add(change.database, change.key);
-    }
+    for (const KeyChange& change : SlotEditOf(effect).changes) Add(change.database, change.key);
     return;
   }
   const Command* command = CommandOf(effect);
@@ -85,8 +79,9 @@ bool MissingKeys::Omits(int database, std::span<const std::string_view> effect,
       const storage::KeyName name{change.database, change.key};
       // Only an effect uses the old value. A deleted key has left, and must not be deleted again.
       if (change.kind == KeyChange::Kind::kEffect && names_.contains(name)) is_unknown_ = true;
-      if (change.kind == KeyChange::Kind::kDelete && state_.keyspace().IsForeign(change.key))
-        names_.erase(name);
+      const bool replaces =
+          change.kind == KeyChange::Kind::kDelete || change.kind == KeyChange::Kind::kPut;
+      if (replaces && state_.keyspace().IsForeign(change.key)) names_.erase(name);
     }
     return is_unknown_;
   }

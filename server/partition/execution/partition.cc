@@ -57,7 +57,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
 // The omitted effects have told no client which keys they changed.
 void Partition::OnKeysRestored() {
   applier_.missing().Clear();
-  slots_.OnKeyspaceReplaced();  // Keys may have become foreign while they were missing.
+  slots_.ReadRecord();  // Keys may have become foreign while they were missing.
   watches_.list().AllChanged();
   gates_.hazards().WroteAll(state_.executed());
   if (notifier_.tracking()) notifier_.InvalidateAll(/*index=*/0, /*database=*/0);

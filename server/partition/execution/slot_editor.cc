@@ -1,5 +1,6 @@
 #include "server/partition/execution/slot_editor.h"
 
+#include <algorithm>
 #include <cassert>
 #include <utility>
 #include <vector>
@@ -47,6 +48,9 @@ storage::Status SlotEditor::LoadValues(const SlotEdit& edit) {
 }
 
 bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {
+  while (!uncommitted_.empty() && uncommitted_.front().index <= state_.core().commit())
+    uncommitted_.pop_front();
+  if (index != 0) Remember(edit, index);
   // The watches that came with the last chunk end if the source continues or starts again.
   const SlotRecord& before = state_.slot_record();
   if (before.complete && (edit.kind == SlotEdit::Kind::kKeys ||
@@ -60,6 +64,36 @@ bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {
   editing_ = false;
   if (edit.kind != SlotEdit::Kind::kKeys) SetRecord(edit, index);
   return is_valid;
+}
+
+void SlotEditor::Remember(const SlotEdit& edit, raft::Index index) {
+  storage::Keyspace& keyspace = state_.keyspace();
+  const storage::Database& ledger = keyspace.database(storage::kLedgerDatabase);
+  const auto begins_value = [](const KeyChange& change) {
+    return change.kind == KeyChange::Kind::kPiece || change.kind == KeyChange::Kind::kBegin;
+  };
+  const bool involves_pieces = ledger.Find(keyspace.Hash(kSlotPiecesKey)) != nullptr ||
+                               storage::StagedValue(keyspace, kSlotStagedName).exists() ||
+                               std::ranges::any_of(edit.changes, begins_value);
+  std::optional<std::string> record;
+  if (const storage::Item* item = ledger.FindLoaded(keyspace.Hash(kSlotRecordKey)))
+    record = item->string();
+  uncommitted_.emplace_back(index, std::move(record), involves_pieces);
+}
+
+bool SlotEditor::TakeBack(raft::Index first) {
+  const auto begin = std::ranges::lower_bound(uncommitted_, first, {}, &Uncommitted::index);
+  if (begin == uncommitted_.end()) return true;
+  if (std::ranges::any_of(begin, uncommitted_.end(), &Uncommitted::involves_pieces)) return false;
+  storage::Database& ledger = state_.keyspace().database(storage::kLedgerDatabase);
+  const storage::HashedKey key = state_.keyspace().Hash(kSlotRecordKey);
+  editing_ = true;
+  ledger.Delete(key);
+  if (begin->record_before) ledger.PutString(key, *begin->record_before);
+  editing_ = false;
+  uncommitted_.erase(begin, uncommitted_.end());
+  ReadRecord();
+  return true;
 }
 
 void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
@@ -91,6 +125,11 @@ void SlotEditor::SetRecord(const SlotEdit& edit, raft::Index index) {
 }
 
 void SlotEditor::OnKeyspaceReplaced() {
+  uncommitted_.clear();
+  ReadRecord();
+}
+
+void SlotEditor::ReadRecord() {
   state_.set_slot_record(SlotRecord::Of(state_.keyspace()));
   MarkForeign();
   if (!state_.slot_record().foreign.empty()) CountForeign();

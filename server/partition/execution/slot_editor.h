@@ -2,7 +2,10 @@
 // a foreign key, apart from the commands that clear or swap whole databases.
 #pragma once
 
+#include <deque>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "base/function_ref.h"
@@ -31,12 +34,24 @@ class SlotEditor {
   // `index` is that of the marker's entry, or 0 if that is committed. Fails if a value cannot be
   // read. That value is lost then, and the other changes are applied, unless memory is short.
   storage::Status Apply(std::span<const std::string_view> marker, raft::Index index);
+  // Restores the record from before the entry `first`, which is truncated. The changed keys are
+  // left to MissingKeys. Returns false if a value has been arriving in pieces since.
+  bool TakeBack(raft::Index first);
   void OnKeyspaceReplaced();
+  void ReadRecord();  // It also counts the foreign keys.
 
   bool editing() const { return editing_; }  // No client must learn of the current change.
 
  private:
+  // An edit whose entry may still be truncated.
+  struct Uncommitted {
+    raft::Index index;
+    std::optional<std::string> record_before;
+    bool involves_pieces;
+  };
+
   bool Run(const SlotEdit& edit, raft::Index index);
+  void Remember(const SlotEdit& edit, raft::Index index);
   void SetRecord(const SlotEdit& edit, raft::Index index);
   void MarkForeign();
   void CountForeign();
@@ -50,6 +65,7 @@ class SlotEditor {
   Gates& gates_;
   KeyNotifier& notifier_;
   Watches& watches_;
+  std::deque<Uncommitted> uncommitted_;
   bool editing_ = false;
 };
 

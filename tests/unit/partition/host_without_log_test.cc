@@ -150,6 +150,49 @@ TEST_CASE("host: a deposed leader keeps its data although a missing key's slot l
   CHECK(fixture.host->keyspace().database(0).foreign().keys == 2);
 }
 
+TEST_CASE("host: a deposed leader takes back that slots have left") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  const std::vector<std::string> committed = RunAhead(fixture, {2, 3}, {"get", "key"});
+  fixture.host->partition().slots().Log(
+      {.kind = SlotEdit::Kind::kLeave,
+       .record = {.epoch = 1, .foreign = "0-16383", .tallies = {{.keys = 2}}}});
+  fixture.host->Flush();
+  REQUIRE(fixture.host->keyspace().IsForeign("key"));
+  fixture.BeDeposed();
+  REQUIRE(fixture.owner.lost.empty());
+  CHECK_FALSE(fixture.host->replica().rebuilding());
+  CHECK_FALSE(fixture.host->keyspace().IsForeign("key"));
+  CHECK(fixture.host->keyspace().database(storage::kLedgerDatabase).size() == 0);
+  CHECK(Dump(fixture.host->keyspace()) == committed);
+}
+
+TEST_CASE("host: a deposed leader takes back an arriving key, but not a piece of a value") {
+  for (const KeyChange::Kind kind : {KeyChange::Kind::kPut, KeyChange::Kind::kPiece}) {
+    sim::MemoryStore store;
+    HostFixture fixture({1, 2, 3}, false, &store);
+    RunAhead(fixture, {2, 3}, {"get", "key"});
+    SlotEditor& slots = fixture.host->partition().slots();
+    slots.Log({.kind = SlotEdit::Kind::kRecount, .record = {.foreign = "0-16383", .arriving = 1}});
+    fixture.host->Flush();
+    fixture.Acknowledge(2);
+    slots.Log({.kind = SlotEdit::Kind::kRecord,
+               .record = {.foreign = "0-16383", .arriving = 1, .chunks = 1},
+               .changes = {{.kind = kind, .key = "new", .data = {{'\0', '3'}}}}});
+    fixture.host->Flush();
+    fixture.BeDeposed();
+    if (kind == KeyChange::Kind::kPiece) {
+      CHECK(fixture.owner.lost.size() == 1);
+      continue;
+    }
+    REQUIRE(fixture.owner.lost.empty());
+    CHECK(fixture.host->state().slot_record().arriving == 1);
+    CHECK(fixture.host->state().slot_record().chunks == 0);
+    CHECK(fixture.host->keyspace().database(0).foreign().keys == 2);
+    CHECK(fixture.keys_messages.back().request.value().keys.at(0).name == "new");
+  }
+}
+
 TEST_CASE("host: a transfer of keys that always breaks off is given up") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);

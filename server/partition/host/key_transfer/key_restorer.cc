@@ -27,6 +27,7 @@ bool KeyRestorer::TakeBack(std::span<const raft::Entry> entries) {
   partition_.digests().DropTask();
   missing_.TakeBack(entries);
   if (missing_.is_unknown()) return false;
+  if (!entries.empty() && !partition_.slots().TakeBack(entries.front().index)) return false;
   status_.Report("takes back the writes that a new leader has replaced keys=" +
                  std::to_string(missing_.names().size()));
   status_.set_quiet(false);
