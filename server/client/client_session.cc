@@ -10,6 +10,7 @@
 #include "server/client/wait.h"
 #include "server/client/watch.h"
 #include "server/commands/session/moving_notice.h"
+#include "storage/keyspace/prefetch.h"
 
 namespace server {
 namespace {
@@ -52,6 +53,9 @@ void ClientSession::Receive(std::string_view bytes) {
   if (replica) replica->received_ms = context_.state.time.monotonic_ms;
   if (status_.ended() || !status_.Require(!running_, "input arrived during a command")) return;
   KeyCommands& keys = dispatcher_.keys();
+  // Among many clients, these have left the CPU's cache since the last command.
+  storage::PrefetchLine(replies_.queue().buffer().data());
+  storage::PrefetchLine(keys.writes().all().data());
   if (keys.used_leader() && !status_.held() && !replies_.queue().waits() && pipeline_.bytes() == 0)
     keys.OnIdle();
 

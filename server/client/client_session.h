@@ -67,6 +67,8 @@ class ClientSession final : public Session {
   bool sending() const { return !flow_.stalled().empty(); }  // There is a rest().
   bool has_backlog() const { return backlog_; }
   bool owes_replies() const;
+  // All commands have run, and their replies may leave.
+  bool is_answered() const { return !backlog_ && !replies_.queue().waits(); }
   // With `unsent_values`, a value that is sent from its key counts as if it were copied. Otherwise
   // only what it has preserved counts, and only a share of the output that others hold too.
   size_t memory_bytes(bool unsent_values = true) const;

@@ -225,10 +225,9 @@ inline void Pipeline::Prepare(PreparedCommand& prepared) {
 void Pipeline::Prefetch() {
   for (const PreparedCommand& prepared : std::span(batch_).first(size_)) {
     if (prepared.host == nullptr) continue;
-    prepared.host->partition()
-        .keyspace()
-        .database(session_.database)
-        .PrefetchItem(prepared.first_key.hash);
+    Partition& partition = prepared.host->partition();
+    partition.PrefetchItem(partition.keyspace().database(session_.database),
+                           prepared.first_key.hash);
   }
 }
 

@@ -2,6 +2,10 @@
 // string_ranges.cc.
 #include "server/commands/strings/strings.h"
 
+#include <algorithm>
+#include <array>
+#include <span>
+
 #include "server/call/call.h"
 #include "server/call/command_memory.h"
 #include "server/call/errors.h"
@@ -12,6 +16,17 @@
 
 namespace server::commands {
 namespace {
+
+// Hashes the keys that fit into `hashed`, and loads them side by side into the CPU's cache.
+void Prefetch(Call& call, std::span<const std::string_view> keys,
+              std::span<storage::HashedKey> hashed) {
+  hashed = hashed.first(std::min(keys.size(), hashed.size()));
+  for (size_t i = 0; i < hashed.size(); ++i) {
+    hashed[i] = call.Hash(keys[i]);
+    call.db().Prefetch(hashed[i].hash);
+  }
+  for (const storage::HashedKey& key : hashed) call.db().PrefetchItem(key.hash, /*lines=*/3);
+}
 
 struct SetOptions {
   bool nx = false;
@@ -331,14 +346,17 @@ bool FindMSetExKeys(std::span<const std::string_view> args, std::vector<size_t>&
 void MGet(Call& call) {
   const size_t begin = call.reply.out().size();
   bool has_asked = false;
+  std::array<storage::HashedKey, 16> keys;
   call.reply.Array(call.args.size() - 1);
   for (size_t i = 1; i < call.args.size(); ++i) {
+    const size_t at = (i - 1) % keys.size();
+    if (at == 0) Prefetch(call, call.args.subspan(i), keys);
     // A reply that grows in steps is moved several times, and refused late.
     if (!has_asked && call.reply.out().size() > begin + base::kUnreservedBytes) {
       has_asked = true;
       if (!call.reply.Expect(ReplyBytesOfStrings(call, call.args.subspan(i)))) return;
     }
-    storage::Item* item = call.Find(call.args[i]);
+    storage::Item* item = call.Find(keys[at]);
     // A key of another type reads as absent here, rather than fail the whole command.
     const bool is_string = item != nullptr && item->type() == storage::Type::kString;
     is_string ? call.reply.Bulk(item->string()) : call.reply.Null();

@@ -89,6 +89,11 @@ class Partition final : private storage::ChangeObserver {
   Execution& execution() { return execution_; }
   Digests& digests() { return digests_; }
   SlotEditor& slots() { return slots_; }
+  // Loads what a command on this key reads. Its bucket should have been prefetched a while ago.
+  void PrefetchItem(const storage::Database& database, uint64_t hash) {
+    database.PrefetchItem(hash, /*lines=*/3);
+    gates_.hazards().Prefetch(hash);
+  }
   EntryApplier& applier() { return applier_; }
   Watches& watches() { return watches_; }
   KeyWaits& key_waits() { return key_waits_; }

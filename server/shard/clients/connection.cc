@@ -89,13 +89,21 @@ void Connection::LendIfWanted() {
       !IsOrdinary() || !IsTrusted(loop_.state(), session_))
     return;
   reading_ = false;
+  lent_bytes_max_ = std::min(read_bytes(), socket_->piece_bytes());
   loan_.Begin(*socket_);
 }
 
-// A session that wants no input stays lent as long as its client sends none.
+// A session that wants no input stays lent as long as its client sends none. Replies that wait for
+// nothing are passed on at once, while the connection is in the CPU's cache.
 void Connection::OnLentInput(std::string_view bytes) {
   if (throttled_ || !session_.wants_input()) loan_.RecallForAWhile();
+  if (flush_scheduled_) return Receive(bytes);
+  flush_scheduled_ = true;
   Receive(bytes);
+  flush_scheduled_ = false;
+  if (!session_.is_answered()) return session_.Resume();
+  Flush();
+  LendIfWanted();
 }
 
 void Connection::OnMayContinue() {
@@ -105,9 +113,8 @@ void Connection::OnMayContinue() {
 
 void Connection::SendThroughLoan() {
   const ClientSession::Output output = session_.Take();
-  const size_t bytes_max = std::min(read_bytes(), socket_->piece_bytes());
   if (output.close) return CloseSocket(output.bytes);
-  if (output.bytes.size() > bytes_max || output.continues || !IsOrdinary())
+  if (output.bytes.size() > lent_bytes_max_ || output.continues || !IsOrdinary())
     return loan_.RecallForAWhile();
   if (!output.bytes.empty() && loan_.Send(output.bytes)) session_.OnSent(output.bytes.size());
 }

@@ -84,6 +84,7 @@ class Connection final : public Loan::Client {
   Loan loan_;
   int64_t received_ms_;
   size_t share_bytes_ = 0;
+  size_t lent_bytes_max_ = 0;  // Of the output that the loan takes at once.
   bool throttled_ = false;
   bool reading_ = false;
   bool flush_scheduled_ = false;

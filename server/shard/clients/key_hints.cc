@@ -1,18 +1,22 @@
 #include "server/shard/clients/key_hints.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 
+#include "server/call/key_positions.h"
 #include "server/partition/host/partition_host.h"
 #include "storage/keyspace/key_hash.h"
 
 namespace server {
 namespace {
 
-// By how many commands each load runs ahead. It needs the result of the one before.
+// By how many keys each load runs ahead. It needs the result of the one before.
 constexpr ptrdiff_t kDirectoryLead = 24;
 constexpr ptrdiff_t kBucketLead = 16;
 constexpr ptrdiff_t kItemLead = 4;
+// The later keys of a command would leave the CPU's cache again before they are used.
+constexpr size_t kArgumentsMax = 32;
 
 // Removes a line such as "$3\r\n", and returns its number. Returns 0 and empties `rest` if the line
 // is another one.
@@ -29,14 +33,18 @@ size_t TakeLength(std::string_view& rest, char sigil) {
 
 void KeyHints::Guess(std::string_view input, std::vector<uint64_t>& hints) const {
   const uint64_t seed = seed_.load(std::memory_order_relaxed);
+  std::array<std::string_view, kArgumentsMax> args;
   while (!input.empty()) {
-    const size_t count = TakeLength(input, '*');
-    for (size_t i = 0; i < count && !input.empty(); ++i) {
+    size_t size = 0;
+    for (size_t left = TakeLength(input, '*'); left > 0 && !input.empty(); --left) {
       const size_t length = TakeLength(input, '$');
-      const std::string_view argument = input.substr(0, length);
-      if (i == 1) hints.push_back(storage::KeyHash(argument, seed));
-      input.remove_prefix(std::min(input.size(), argument.size() + 2));
+      if (size < args.size()) args[size++] = input.substr(0, length);
+      input.remove_prefix(std::min(input.size(), std::min(length, input.size()) + 2));
     }
+    const Command* command = size > 1 ? FindCommand(args[0]) : nullptr;
+    if (command == nullptr || !ArityFits(*command, size)) continue;
+    ForEachKey(*command, std::span(args).first(size),
+               [&](std::string_view key) { hints.push_back(storage::KeyHash(key, seed)); });
   }
 }
 
@@ -67,10 +75,7 @@ void KeyHints::Advance(size_t end) {
   for (; std::cmp_less(next_, end); ++next_) {
     with_hint(kDirectoryLead, [&](uint64_t hash) { database.PrefetchDirectory(hash); });
     with_hint(kBucketLead, [&](uint64_t hash) { database.Prefetch(hash); });
-    with_hint(kItemLead, [&](uint64_t hash) {
-      database.PrefetchItem(hash, /*lines=*/3);
-      host->partition().gates().hazards().Prefetch(hash);
-    });
+    with_hint(kItemLead, [&](uint64_t hash) { host->partition().PrefetchItem(database, hash); });
   }
 }
 

@@ -1,5 +1,5 @@
 // Loads the keys of lent connections into the CPU's cache before their commands run. An I/O thread
-// guesses each command's key and hashes it. A wrong guess costs only time.
+// guesses each command's keys and hashes them. A wrong guess costs only time.
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,7 @@ class KeyHints {
 
   // Begins with the hints of a block. They must stay valid until the next call.
   void Begin(std::span<const uint64_t> hints);
-  // The commands before `end` run next.
+  // The hints before `end` are those of the commands that run next.
   void Advance(size_t end);
 
  private:

@@ -5,6 +5,15 @@
 #include "server/shard/clients/loan.h"
 
 namespace server {
+namespace {
+
+void PrefetchBeginning(std::string_view input) {
+  constexpr size_t kBytesMax = 1024;
+  for (size_t at = 0; at < std::min(input.size(), kBytesMax); at += 64)
+    storage::PrefetchLine(&input[at]);
+}
+
+}  // namespace
 
 Lending::Lending(ShardLoop& loop, HostTable& hosts, DrainingSockets& draining)
     : loop_(loop), draining_(draining), hints_(hosts) {
@@ -70,7 +79,7 @@ void Lending::DeliverRest() {
     rest_ = rest_.subspan(1);
     hints_.Advance(part.hints_end);
     if (!rest_.empty()) {
-      storage::PrefetchLine(block_->BytesOf(rest_.front()).data());
+      PrefetchBeginning(block_->BytesOf(rest_.front()));
       const std::span<const std::byte> next = slots_[rest_.front().connection].memory;
       for (size_t at = 0; at < next.size(); at += 64) __builtin_prefetch(&next[at], /*rw=*/1);
     }
