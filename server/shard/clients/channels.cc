@@ -230,6 +230,10 @@ int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
   Receivers receivers = subscribers().Find(kind, message.channel);
   const int64_t count = std::ssize(receivers);
   if (count == 0 && !for_reader) return 0;
+  if (!loop_.state().clustered() && loop_.state().shards == 1 && !for_reader) {
+    Deliver(kind, receivers, message.channel, message.text, if_forwarded);  // It needs no copy.
+    return count;
+  }
   auto copy = std::make_shared<const Publication>(
       Publication{kind, std::string(message.channel), std::string(message.text), if_forwarded,
                   for_reader, std::move(receivers)});
