@@ -280,6 +280,12 @@ void SharedLog::AppendSyncMarker() {
 
 bool SharedLog::HasPending() const { return !error_ && !pending_.empty(); }
 
+size_t SharedLog::PendingBytes() const {
+  size_t bytes = 0;
+  for (const LogPart& part : pending_) bytes += part.bytes.size();
+  return bytes;
+}
+
 bool SharedLog::PendingMustSync() const {
   return std::any_of(pending_.begin(), pending_.end(),
                      [](const LogPart& part) { return part.must_sync; });

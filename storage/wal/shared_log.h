@@ -110,6 +110,7 @@ class SharedLog {
     virtual void Run() = 0;  // Call once, then pass the job to Complete.
   };
   bool HasPending() const;
+  size_t PendingBytes() const;
   bool PendingMustSync() const;  // True if the next job will sync even without a request.
   // Returns null if a job is outstanding, nothing is pending (or, with `sync`, unsynced), the next
   // segment is being prepared, or the log has failed.

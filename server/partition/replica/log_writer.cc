@@ -9,8 +9,9 @@ namespace {
 
 constexpr uint64_t kSyncEveryMs = 1000;  // appendfsync everysec
 constexpr uint64_t kQuietMs = 200;
-constexpr uint64_t kTryAgainMs = 250;        // The retry interval while the disk is full.
-constexpr uint64_t kTimingsMaxAgeMs = 5000;  // Older write timings are ignored.
+constexpr uint64_t kTryAgainMs = 250;          // The retry interval while the disk is full.
+constexpr uint64_t kTimingsMaxAgeMs = 5000;    // Older write timings are ignored.
+constexpr size_t kOwnWriteBytesMax = 4 << 20;  // The shard needs a few milliseconds for that.
 
 std::shared_ptr<std::unique_ptr<storage::SharedLog::WriteJob>> Box(
     std::unique_ptr<storage::SharedLog::WriteJob> job) {
@@ -58,9 +59,9 @@ bool LogWriter::WriteNow() {
     StartJob(*writer_, /*sync=*/false);
     return false;
   }
-  if (syncing_ || preparing_ || removals_ != 0) {
-    // The file system may block a write during a sync, even a sync of another file. The event loop
-    // must not block.
+  // The file system may block a write during a sync, even a sync of another file.
+  const bool may_block = syncing_ || preparing_ || removals_ != 0;
+  if (may_block || shard_is_busy_ || log_->PendingBytes() > kOwnWriteBytesMax) {
     StartJob(*beside_, /*sync=*/false);
     return false;
   }

@@ -3,7 +3,8 @@
 //   always         A worker writes and syncs. Appends that arrive meanwhile form its next job
 //                  (group commit).
 //   everysec, no   The shard writes at the end of the event loop iteration, before it replies. With
-//                  everysec one worker syncs each second, and another writes during the sync.
+//                  everysec one worker syncs each second, and another writes during the sync. That
+//                  one also takes large writes, and all writes of a busy shard.
 //
 // Syncs never run on the event loop. That would save wake-ups, but a hanging disk would then stop
 // the whole shard.
@@ -47,6 +48,7 @@ class LogWriter {
             const Executors& executors);
   // Switching to a stronger mode syncs earlier writes at once.
   void SetMode(storage::SyncMode mode);
+  void set_shard_is_busy(bool is_busy) { shard_is_busy_ = is_busy; }
   // Call it at the end of an event loop iteration. Returns true if it wrote synchronously, which
   // calls on_safe.
   bool Write();
@@ -113,6 +115,7 @@ class LogWriter {
   Job preparing_;
   Job syncing_;
   size_t removals_ = 0;  // Running or queued.
+  bool shard_is_busy_ = false;
   bool failed_ = false;
   bool segment_lacks_space_ = false;  // The next segment cannot be created.
   bool write_lacks_space_ = false;    // Possible on copy-on-write file systems.

@@ -103,6 +103,7 @@ void ShardLog::StartWriter() {
 }
 
 void ShardLog::Tick() {
+  writer_.set_shard_is_busy(loop_.stats().io_threads.get() != 0);
   writer_.Tick(loop_.monotonic_ms());
   if (recovery_ && MayRecreate()) Recreate();
   // A quiet partition's own tick would come too late for a small disk.

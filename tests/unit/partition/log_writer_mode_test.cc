@@ -114,6 +114,20 @@ TEST_CASE_FIXTURE(Fixture, "log writer: a sync that meets a running job is not s
   CHECK(BecomesDurable());
 }
 
+TEST_CASE_FIXTURE(Fixture, "log writer: a worker takes a large write, and those of a busy shard") {
+  Append();
+  CHECK(writer.Write());
+  SUBCASE("large") { Append(5 << 20); }
+  SUBCASE("busy") {
+    writer.set_shard_is_busy(true);
+    Append();
+  }
+  CHECK_FALSE(writer.Write());
+  CHECK(log->written_sequence() < log->last_sequence());
+  beside.RunAll();
+  CHECK(log->written_sequence() == log->last_sequence());
+}
+
 TEST_CASE_FIXTURE(Fixture, "log writer: a weaker one syncs nothing more") {
   writer.SetMode(SyncMode::kNever);
   CHECK_FALSE(BecomesDurable());
