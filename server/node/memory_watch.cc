@@ -41,6 +41,7 @@ void MemoryWatch::Tick(uint64_t now_ms) {
   if (limit != 0) {
     UpdateBudget(now_ms, MemoryPartsOf(settings));
   } else {
+    if (now_ms / 1000 != ticked_ms_ / 1000) UseHugePages();
     budget_ = {};
     demand_ = MemoryPressure::kNone;
     shards_.shared().memory.pool.Update({.now_ms = now_ms, .parts = MemoryPartsOf(settings)});
@@ -71,6 +72,20 @@ void MemoryWatch::FollowContainer() {
     DropPageCache(folder);
     drops_page_cache_ = false;
   });
+}
+
+// Page faults wait while a huge page is made, so that is done once the heap has a new, steady size.
+void MemoryWatch::UseHugePages() {
+  constexpr uint64_t kResidentBytesMin = 128 << 20;  // A smaller heap gains little.
+  const uint64_t resident = ResidentBytes();
+  const uint64_t growth = BytesApart(resident, earlier_resident_);
+  earlier_resident_ = resident;
+  if (resident < kResidentBytesMin || growth > resident / 256 ||
+      BytesApart(resident, huge_resident_) < resident / 32)
+    return;
+  huge_resident_ = resident;
+  if (!huge_page_worker_) huge_page_worker_.emplace("huge-pages");
+  huge_page_worker_->Submit([stop = stop_.get_token()] { MakeHugePages(stop); });
 }
 
 // The allocator's statistics are expensive, so they are read often only while the sizes change.

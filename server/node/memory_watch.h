@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 
 #include "server/node/live_config.h"
 #include "server/platform/io/process_memory.h"
@@ -17,12 +18,14 @@ namespace server {
 class MemoryWatch {
  public:
   MemoryWatch(LiveConfig& config, ShardGroup& shards) : config_(config), shards_(shards) {}
+  ~MemoryWatch() { stop_.request_stop(); }
 
   void Tick(uint64_t now_ms);
   bool idle() const;
 
  private:
   void FollowContainer();
+  void UseHugePages();
   void ReadAllocatorIfStale(uint64_t now_ms, uint64_t resident, uint64_t data);
   uint64_t MeasureResident(uint64_t now_ms, const MemoryParts& parts, uint64_t data);
   bool IsReplaying(bool is_within_limit);
@@ -48,7 +51,11 @@ class MemoryWatch {
   uint64_t warned_ms_ = 0;
   uint64_t worked_ms_ = 0;
   std::atomic<bool> drops_page_cache_ = false;
-  std::optional<Worker> page_cache_worker_;  // Last, so that its thread ends first.
+  uint64_t earlier_resident_ = 0;  // At the last call of UseHugePages,
+  uint64_t huge_resident_ = 0;     // and at the last one that has made some.
+  std::stop_source stop_;
+  std::optional<Worker> page_cache_worker_;  // These are last, so that their threads end first.
+  std::optional<Worker> huge_page_worker_;
 };
 
 }  // namespace server

@@ -6,6 +6,8 @@
 #include <malloc.h>
 #endif
 #include <fcntl.h>
+#include <linux/mman.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +16,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <sstream>
+#include <vector>
 
 #include "base/mapped_bytes.h"
 #include "base/parse_number.h"
@@ -59,6 +63,23 @@ uint64_t ReadStatistic(const char* name) {
   return value;
 }
 
+struct AddressRange {
+  uintptr_t begin = 0;
+  uintptr_t end = 0;
+};
+
+std::vector<AddressRange> AnonymousMappings() {
+  std::vector<AddressRange> ranges;
+  std::ifstream maps("/proc/self/maps");
+  for (std::string line; std::getline(maps, line);) {
+    if (!line.ends_with(" rw-p 00000000 00:00 0 ")) continue;
+    AddressRange& range = ranges.emplace_back();
+    char dash = 0;
+    std::istringstream(line) >> std::hex >> range.begin >> dash >> range.end;
+  }
+  return ranges;
+}
+
 }  // namespace
 
 std::string_view AllocatorName() { return "jemalloc-" JEMALLOC_VERSION; }
@@ -96,6 +117,21 @@ void PurgeInBackground() {
 void DropThreadCache() {
   bool off = false;
   mallctl("thread.tcache.enabled", nullptr, nullptr, &off, sizeof off);
+}
+
+void MakeHugePages(const std::stop_token& stop) {
+  const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  std::vector<unsigned char> pages(page_bytes / sizeof(uint64_t));  // Those of one page table.
+  const size_t huge_bytes = pages.size() * page_bytes;
+  const auto is_resident = [](unsigned char page) { return (page & 1) != 0; };
+  for (const auto [begin, end] : AnonymousMappings()) {
+    for (uintptr_t at = (begin + huge_bytes - 1) / huge_bytes * huge_bytes;
+         at + huge_bytes <= end && !stop.stop_requested(); at += huge_bytes) {
+      void* const range = reinterpret_cast<void*>(at);
+      if (mincore(range, huge_bytes, pages.data()) == 0 && std::ranges::all_of(pages, is_resident))
+        madvise(range, huge_bytes, MADV_COLLAPSE);
+    }
+  }
 }
 
 std::string DescribeAllocator() {
@@ -154,6 +190,7 @@ AllocatorMemory ReadAllocatorMemory() {
 void PurgeAllocator() { malloc_trim(0); }
 void PurgeInBackground() {}  // Not supported by glibc or the sanitizers.
 void DropThreadCache() {}
+void MakeHugePages(const std::stop_token& /*stop*/) {}  // A sanitizer maps terabytes.
 
 std::string DescribeAllocator() { return "Stats not supported for the current allocator"; }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <stop_token>
 #include <string>
 #include <string_view>
 
@@ -29,6 +30,9 @@ void PurgeAllocator();  // Returns unused pages to the system.
 void PurgeInBackground();
 // The calling thread allocates a little slower from then on, but keeps no free memory for itself.
 void DropThreadCache();
+// Turns the ranges of the heap whose pages are all resident into huge pages, which therefore costs
+// no memory. It blocks. Before Linux 6.1 it has no effect.
+void MakeHugePages(const std::stop_token& stop);
 std::string DescribeAllocator();  // Returns the allocator's own report.
 
 // Finds the allocations that are worth moving. Redis adds a function for this to its own copy of

@@ -60,6 +60,7 @@ std::string_view AllocatorName() { return "simulated"; }
 std::string DescribeAllocator() { return "simulated"; }
 void PurgeAllocator() {}
 void DropThreadCache() {}
+void MakeHugePages(const std::stop_token& /*stop*/) {}
 
 SparseSlabs::SparseSlabs() : can_query_(true) {}
 SparseSlabs::~SparseSlabs() = default;
