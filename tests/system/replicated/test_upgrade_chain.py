@@ -119,8 +119,11 @@ class Chain(ThreeNodes):
             self.upgrade(cluster, second)
             writers.wait_for_more()
             self.wait_for_version([first, second], 1)
+            with self.assertRaisesRegex(resp.ReplyError, "once all nodes are upgraded"):
+                first.call("DUMP.DIGEST", "absent")
             self.upgrade(cluster, third)
             self.wait_for_version(cluster.servers, 2)
+            self.assertIsNone(first.call("DUMP.DIGEST", "absent"))
 
     def test_a_cluster_of_the_last_release_rolls_and_then_refuses_that_release(self) -> None:
         cluster = self.enterContext(
