@@ -74,16 +74,14 @@ bool MissingKeys::Omits(int database, std::span<const std::string_view> effect,
     if (effect[0] == kLedgerMarker)
       names_.erase({storage::kLedgerDatabase, std::string(effect[1])});
     if (effect[0] != kSlotsMarker) return false;
-    const SlotEdit edit = SlotEditOf(effect);
-    for (const KeyChange& change : edit.changes) {
-      const storage::KeyName name{change.database, change.key};
-      // Only an effect uses the old value. A deleted key has left, and must not be deleted again.
-      if (change.kind == KeyChange::Kind::kEffect && names_.contains(name)) is_unknown_ = true;
+    // A change concerns one key. If it uses the old value, the peer's value replaces its result.
+    for (const KeyChange& change : SlotEditOf(effect).changes) {
       const bool replaces =
           change.kind == KeyChange::Kind::kDelete || change.kind == KeyChange::Kind::kPut;
-      if (replaces && state_.keyspace().IsForeign(change.key)) names_.erase(name);
+      if (replaces && state_.keyspace().IsForeign(change.key))
+        names_.erase({change.database, change.key});
     }
-    return is_unknown_;
+    return false;
   }
   const Command* command = CommandOf(effect);
   if (command == nullptr || IsReceipt(effect)) return false;

@@ -92,7 +92,12 @@ bool SlotEditor::TakeBack(raft::Index first) {
   if (begin->record_before) ledger.PutString(key, *begin->record_before);
   editing_ = false;
   uncommitted_.erase(begin, uncommitted_.end());
-  ReadRecord();
+  if (SlotRecord record = SlotRecord::Of(state_.keyspace());
+      record.foreign == state_.slot_record().foreign) {
+    state_.set_slot_record(std::move(record));  // That saves counting the keys.
+  } else {
+    ReadRecord();
+  }
   return true;
 }
 

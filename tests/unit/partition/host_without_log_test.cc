@@ -193,6 +193,37 @@ TEST_CASE("host: a deposed leader takes back an arriving key, but not a piece of
   }
 }
 
+TEST_CASE("host: a deposed leader keeps its data although a move changes a missing key") {
+  sim::MemoryStore store;
+  HostFixture fixture({1, 2, 3}, false, &store);
+  RunAhead(fixture, {2, 3}, {"set", "key", "lost"});
+  fixture.BeDeposed();
+  const KeysRequest request = fixture.keys_messages.back().request.value();
+  const KeyChange change{
+      .kind = KeyChange::Kind::kEffect, .key = "key", .data = {"append", "key", "0"}};
+  EffectBatch batch;
+  for (const SlotEdit& edit :
+       {SlotEdit{.kind = SlotEdit::Kind::kRecount, .record = {.foreign = "0-16383", .arriving = 1}},
+        SlotEdit{.changes = {change}}}) {
+    const std::string encoded = base::EncodeFields(edit);
+    const std::string_view marker[] = {kSlotsMarker, encoded};
+    batch.AddCommand(kMarkerDatabase, marker, 0);
+  }
+  const raft::Index index = fixture.last().index + 1;
+  raft::Append append{.term = fixture.term(), .prev = fixture.last(), .commit = index};
+  append.entries.push_back({append.term, index, raft::EntryKind::kCommands,
+                            std::make_shared<const std::string>(batch.Take())});
+  const ValuePart part{.key = request.keys[0], .bytes = {'\0', '3', '0'}, .is_last = true};
+  const KeysPiece piece{request.transfer, 0, append.term, index, {part}, true};
+  fixture.host->OnKeysMessage(NodeOf(2), base::EncodeFields(KeysMessage{.piece = piece}));
+  fixture.From(2, append);
+  REQUIRE(fixture.owner.lost.empty());
+  CHECK_FALSE(fixture.host->replica().rebuilding());
+  storage::Keyspace& keyspace = fixture.host->keyspace();
+  CHECK(keyspace.database(0).FindLoaded(keyspace.Hash("key"))->string() == "30");
+  CHECK(keyspace.database(0).foreign().keys == 2);
+}
+
 TEST_CASE("host: a transfer of keys that always breaks off is given up") {
   sim::MemoryStore store;
   HostFixture fixture({1, 2, 3}, false, &store);
