@@ -120,6 +120,9 @@ void DropThreadCache() {
 }
 
 void MakeHugePages(const std::stop_token& stop) {
+  std::string choices;  // MADV_COLLAPSE would ignore the one in brackets.
+  std::getline(std::ifstream("/sys/kernel/mm/transparent_hugepage/enabled"), choices);
+  if (choices.contains("[never]")) return;
   const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   std::vector<unsigned char> pages(page_bytes / sizeof(uint64_t));  // Those of one page table.
   const size_t huge_bytes = pages.size() * page_bytes;

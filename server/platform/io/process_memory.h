@@ -31,7 +31,7 @@ void PurgeInBackground();
 // The calling thread allocates a little slower from then on, but keeps no free memory for itself.
 void DropThreadCache();
 // Turns the ranges of the heap whose pages are all resident into huge pages, which therefore costs
-// no memory. It blocks. Before Linux 6.1 it has no effect.
+// no memory. It blocks. It has no effect if the system has turned them off, or before Linux 6.1.
 void MakeHugePages(const std::stop_token& stop);
 std::string DescribeAllocator();  // Returns the allocator's own report.
 
