@@ -85,7 +85,7 @@ def adapt(test: dict, kind: str, programs: Path, server: Path, results: Path) ->
     environment = [*properties.get("ENVIRONMENT", []), f"{OPTIONS[kind]}:log_path={results}/report",
                    f"LOOM_MOVES_FILE={results}/moves", f"LOOM_SANITIZER={kind}",
                    *(f"LOOMCACHE_{name.upper().replace('-', '_')}={value}" for name, value in SETTINGS[kind].items())]
-    if command[0].endswith("/integration_test"):
+    if any(str(word).endswith("/integration_test") for word in command):
         command.append("--test-case-exclude=" + ",".join(CASES_LEFT_OUT))
         environment.append(f"LOOMCACHE_BINARY={server}")
     elif server not in command:
