@@ -162,6 +162,17 @@ void ClientSession::OnGatesFailed(const GateError& error) {
   replies_.OnGatesFailed(error);
 }
 
+void ClientSession::WithOutputBuffer(std::string& spare, base::FunctionRef<void()> work) {
+  std::string& buffer = replies_.queue().buffer();
+  if (!buffer.empty()) return work();
+  buffer.swap(spare);
+  work();
+  if (buffer.size() > kKeptOutputBytesMin) return;  // The exchange stays, which saves a copy.
+  spare.assign(buffer);
+  buffer.swap(spare);
+  spare.clear();
+}
+
 ClientSession::Output ClientSession::Take() {
   const bool produces = replies_.queue().source_bytes() != 0 && !sending() && !status_.closed();
   if (produces) [[unlikely]]

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "server/client/flow_control.h"
 #include "server/client/pipeline.h"
 #include "server/client/request_timer.h"
@@ -42,6 +43,8 @@ class ClientSession final : public Session {
   void OnGateOpened(uint64_t now_ns);
   void OnGatesFailed(const GateError& error);
 
+  // During `work`, the replies are written into `spare`, which is empty before and afterwards.
+  void WithOutputBuffer(std::string& spare, base::FunctionRef<void()> work);
   Output Take();
   void OnSent(size_t size);
   // The socket has not taken all output. Take returns no bytes until the rest has been sent.

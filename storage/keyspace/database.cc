@@ -35,6 +35,13 @@ constexpr size_t kBucketsPerKey = 10;
 
 }  // namespace
 
+void Database::PrefetchValue(uint64_t hash) const {
+  const Item* const item = table_.Guess(hash);
+  const void* const value = item != nullptr ? item->value_address() : nullptr;
+  if (value == nullptr) return;
+  PrefetchBytes(value, item->type() == Type::kString ? item->string().size() : kCacheLineBytes);
+}
+
 uint64_t Database::ScanTable(const Table& table, uint64_t cursor, size_t count, Visitor visit) {
   static_assert(Table::kDepthMax + Table::kBucketBits <= 64 - kCursorShift);
   if (table.size() == 0) return 0;

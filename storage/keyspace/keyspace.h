@@ -106,6 +106,7 @@ class Database {
   void Prefetch(uint64_t hash) const { table_.Prefetch(hash); }  // The bucket.
   // That many cache lines of the item, after the bucket.
   void PrefetchItem(uint64_t hash, size_t lines = 1) const { table_.PrefetchItem(hash, lines); }
+  void PrefetchValue(uint64_t hash) const;  // After the item, if the value is apart from it.
   uint64_t hash_seed() const { return table_.hash_seed(); }
 
   // Creates the key or replaces its value, whatever its type was. Clears the expiry and the note

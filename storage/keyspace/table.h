@@ -131,13 +131,14 @@ class Table {
     if (size_ != 0) PrefetchLine(BucketOf(hash));
   }
   void PrefetchItem(uint64_t hash, size_t lines = 1) const {
-    if (size_ == 0) return;
+    if (const Item* item = Guess(hash)) PrefetchBytes(item, lines * kCacheLineBytes);
+  }
+  // The item that probably has this hash, or null. It ignores chained buckets, which are rare.
+  const Item* Guess(uint64_t hash) const {
+    if (size_ == 0) return nullptr;
     const Bucket* bucket = BucketOf(hash);
     const uint64_t matches = bucket->Matches(Fingerprint(hash));
-    // Chained buckets are rare, so they are not prefetched.
-    if (matches == 0) return;
-    const void* const item = ItemOf(bucket->slots[std::countr_zero(matches) >> 3]);
-    for (size_t i = 0; i < lines; ++i) PrefetchLine(static_cast<const char*>(item) + 64 * i);
+    return matches == 0 ? nullptr : ItemOf(bucket->slots[std::countr_zero(matches) >> 3]);
   }
 
   // The key must not be there.

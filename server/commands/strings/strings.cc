@@ -346,7 +346,8 @@ bool FindMSetExKeys(std::span<const std::string_view> args, std::vector<size_t>&
 void MGet(Call& call) {
   const size_t begin = call.reply.out().size();
   bool has_asked = false;
-  std::array<storage::HashedKey, 16> keys;
+  constexpr size_t kPrefetchedKeysMax = 16;
+  std::array<storage::HashedKey, kPrefetchedKeysMax> keys;
   call.reply.Array(call.args.size() - 1);
   for (size_t i = 1; i < call.args.size(); ++i) {
     const size_t at = (i - 1) % keys.size();

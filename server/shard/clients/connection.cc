@@ -15,6 +15,7 @@ Connection::Connection(ShardLoop& loop, SocketBatch* batch, const SessionContext
       batch_(batch),
       owner_(context.owner),
       all_throttled_(throttled),
+      reply_buffer_(lending.reply_buffer()),
       loan_(lending, *this),
       received_ms_(context.state.time.wall_ms),
       session_(context, std::move(identity)) {}
@@ -98,12 +99,14 @@ void Connection::LendIfWanted() {
 void Connection::OnLentInput(std::string_view bytes) {
   if (throttled_ || !session_.wants_input()) loan_.RecallForAWhile();
   if (flush_scheduled_) return Receive(bytes);
-  flush_scheduled_ = true;
-  Receive(bytes);
-  flush_scheduled_ = false;
-  if (!session_.is_answered()) return session_.Resume();
-  Flush();
-  LendIfWanted();
+  flush_scheduled_ = true;  // It follows here, so the owner need not list the connection.
+  session_.WithOutputBuffer(reply_buffer_, [&] {
+    Receive(bytes);
+    flush_scheduled_ = false;
+    if (!session_.is_answered()) return session_.Resume();
+    Flush();
+    LendIfWanted();
+  });
 }
 
 void Connection::OnMayContinue() {

@@ -5,6 +5,7 @@
 #include <deque>
 #include <memory>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -81,6 +82,7 @@ class Connection final : public Loan::Client {
   std::unique_ptr<Socket> socket_;  // It has one of these two until it is closed.
   std::shared_ptr<LocalStream> local_;
   std::deque<uint64_t>& all_throttled_;
+  std::string& reply_buffer_;  // See Lending.
   Loan loan_;
   int64_t received_ms_;
   size_t share_bytes_ = 0;

@@ -14,7 +14,8 @@ namespace {
 // By how many keys each load runs ahead. It needs the result of the one before.
 constexpr ptrdiff_t kDirectoryLead = 24;
 constexpr ptrdiff_t kBucketLead = 16;
-constexpr ptrdiff_t kItemLead = 4;
+constexpr ptrdiff_t kItemLead = 6;
+constexpr ptrdiff_t kValueLead = 1;
 // The later keys of a command would leave the CPU's cache again before they are used.
 constexpr size_t kArgumentsMax = 32;
 
@@ -76,6 +77,7 @@ void KeyHints::Advance(size_t end) {
     with_hint(kDirectoryLead, [&](uint64_t hash) { database.PrefetchDirectory(hash); });
     with_hint(kBucketLead, [&](uint64_t hash) { database.Prefetch(hash); });
     with_hint(kItemLead, [&](uint64_t hash) { host->partition().PrefetchItem(database, hash); });
+    with_hint(kValueLead, [&](uint64_t hash) { database.PrefetchValue(hash); });
   }
 }
 

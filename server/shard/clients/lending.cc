@@ -5,15 +5,6 @@
 #include "server/shard/clients/loan.h"
 
 namespace server {
-namespace {
-
-void PrefetchBeginning(std::string_view input) {
-  constexpr size_t kBytesMax = 1024;
-  for (size_t at = 0; at < std::min(input.size(), kBytesMax); at += 64)
-    storage::PrefetchLine(&input[at]);
-}
-
-}  // namespace
 
 Lending::Lending(ShardLoop& loop, HostTable& hosts, DrainingSockets& draining)
     : loop_(loop), draining_(draining), hints_(hosts) {
@@ -79,9 +70,11 @@ void Lending::DeliverRest() {
     rest_ = rest_.subspan(1);
     hints_.Advance(part.hints_end);
     if (!rest_.empty()) {
-      PrefetchBeginning(block_->BytesOf(rest_.front()));
+      const std::string_view input = block_->BytesOf(rest_.front());
+      storage::PrefetchBytes(input.data(), input.size());
       const std::span<const std::byte> next = slots_[rest_.front().connection].memory;
-      for (size_t at = 0; at < next.size(); at += 64) __builtin_prefetch(&next[at], /*rw=*/1);
+      for (size_t at = 0; at < next.size(); at += storage::kCacheLineBytes)
+        __builtin_prefetch(&next[at], /*rw=*/1);
     }
     Slot& slot = slots_[part.connection];
     if (slot.postponed == 0 && IsServedNow(slot)) {

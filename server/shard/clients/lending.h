@@ -37,6 +37,8 @@ class Lending {
   void Flush();
   void Tick();
   bool awaits_returns() const { return !closed_.empty(); }
+  // For replies that enter a block at once. Unlike a client's own buffer, it is in the CPU's cache.
+  std::string& reply_buffer() { return reply_buffer_; }
 
  private:
   friend class Loan;
@@ -94,6 +96,7 @@ class Lending {
   std::span<const IoBlock::Part> rest_;  // and its parts that have yet to be.
   std::deque<Postponed> postponed_;      // Until a long script has ended.
   std::vector<uint64_t> awaiting_room_;
+  std::string reply_buffer_;
 };
 
 }  // namespace server
