@@ -78,6 +78,8 @@ class ChannelsApi {
   virtual Subscribers& subscribers() = 0;
   // Delivers to the subscribers of all nodes. Returns the count that PUBLISH replies with.
   virtual int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) = 0;
+  // False once this iteration has delivered so many messages that other clients would notice.
+  virtual bool MayPushMore() = 0;
   // Whether this node leads the first partition. It knows that earlier than the topology does.
   virtual bool IsMaster() const = 0;
 };

@@ -272,8 +272,26 @@ inline bool Dispatcher::MustWait(const Command& command, Args args) {
     status_.Add(Hold::kDrain);
     return true;
   }
+  if (command.Has(kPubSub) && WaitForNextIteration(command)) [[unlikely]]
+    return true;
   return state_.counters.message_backlogs.load(std::memory_order_relaxed) > 0 &&
          WaitForSubscribers(command);
+}
+
+// A pipeline of messages to thousands of subscribers would stall the other clients. Each publisher
+// still sends one in each iteration, so that none can starve the others.
+bool Dispatcher::WaitForNextIteration(const Command& command) {
+  const bool has_waited = std::exchange(awaits_iteration_, false);
+  if (has_waited || context_.services.channels.MayPushMore() ||
+      !AddsToBacklog(state_, session_, command))
+    return false;
+  awaits_iteration_ = true;
+  status_.Add(Hold::kMessages);
+  context_.services.scheduler.Defer(status_.lifetime().Guard([this] {
+    status_.Release(Hold::kMessages);
+    status_.Activate();
+  }));
+  return true;
 }
 
 bool Dispatcher::WaitForSubscribers(const Command& command) {

@@ -41,6 +41,7 @@ class Dispatcher {
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Redirect(const Command& command);
   bool MustWait(const Command& command, Args args);
+  bool WaitForNextIteration(const Command& command);
   bool WaitForSubscribers(const Command& command);
   DispatchOutcome PrepareFlush(const Command& command);
   bool BypassesSequencer(const Command& command, Args args) const;
@@ -65,6 +66,7 @@ class Dispatcher {
   unsigned backlog_polls_ = 0;
   uint64_t last_migration_ = 0;  // That the paused command has found, or 0.
   bool has_redirected_ = false;
+  bool awaits_iteration_ = false;
 };
 
 }  // namespace server

@@ -184,10 +184,14 @@ void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
 
 bool Channels::MayPushMore() {
   constexpr int64_t kPushesMax = 50'000;
+  return PushesOfIteration() < kPushesMax;
+}
+
+int64_t& Channels::PushesOfIteration() {
   const uint64_t iteration = loop_.stats().iterations.total();
   if (iteration != pushed_iteration_) pushes_ = 0;
   pushed_iteration_ = iteration;
-  return pushes_ < kPushesMax;
+  return pushes_;
 }
 
 void Channels::PublishArrived(size_t kept_bytes_max) {
@@ -219,7 +223,7 @@ void Channels::PublishFrame(raft::NodeId from, std::string_view frame) {
   const std::string_view text = frame.substr(frame.size() - in.rest());
   const bool is_notification =
       channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@");
-  pushes_ += PublishOnNode(from, stamp, {kind, channel, text, is_notification});
+  PublishOnNode(from, stamp, {kind, channel, text, is_notification});
 }
 
 int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
@@ -230,6 +234,7 @@ int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
   Receivers receivers = subscribers().Find(kind, message.channel);
   const int64_t count = std::ssize(receivers);
   if (count == 0 && !for_reader) return 0;
+  PushesOfIteration() += count;
   if (!loop_.state().clustered() && loop_.state().shards == 1 && !for_reader) {
     Deliver(kind, receivers, message.channel, message.text, if_forwarded);  // It needs no copy.
     return count;

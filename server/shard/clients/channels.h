@@ -30,6 +30,7 @@ class Channels final : public ChannelsApi {
 
   Subscribers& subscribers() override { return loop_.shared().subscribers; }
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view message) override;
+  bool MayPushMore() override;
   bool IsMaster() const override;
   // The reader gets every message that reaches this shard, except for keyspace notifications. Redis
   // replicas produce their own.
@@ -65,7 +66,7 @@ class Channels final : public ChannelsApi {
     std::string bytes;
   };
 
-  bool MayPushMore();
+  int64_t& PushesOfIteration();
   void PublishArrived(size_t kept_bytes_max);
   void PublishArrivedLater();
   void PublishFrame(raft::NodeId from, std::string_view frame);
@@ -102,7 +103,7 @@ class Channels final : public ChannelsApi {
   std::deque<Frame> arrived_;              // They wait for a later iteration.
   size_t arrived_bytes_ = 0;
   uint64_t pushed_iteration_ = 0;
-  int64_t pushes_ = 0;  // Of the messages of other nodes, in that iteration.
+  int64_t pushes_ = 0;  // In that iteration.
 };
 
 }  // namespace server

@@ -161,6 +161,27 @@ void Clients::RunSlices() {
   }
 }
 
+// Writing to thousands of subscribers would stall the other clients. Those that wait for their turn
+// get more messages with one write.
+void Clients::LimitActiveSubscribers() {
+  constexpr size_t kSubscribersMax = 256;
+  if (waiting_subscribers_.empty() && active_.size() <= kSubscribersMax) return;
+  size_t others = 0;
+  for (const uint64_t connection : active_) {
+    const ClientSession* session = Find(connection);
+    if (session != nullptr && session->subscriptions.any()) {
+      waiting_subscribers_.push_back(connection);
+    } else {
+      active_[others++] = connection;
+    }
+  }
+  active_.resize(others);
+  while (!waiting_subscribers_.empty() && active_.size() < others + kSubscribersMax) {
+    active_.push_back(waiting_subscribers_.front());
+    waiting_subscribers_.pop_front();
+  }
+}
+
 void Clients::Flush() {
   unflushed_bytes() = 0;
   if (!yielded_.empty()) {
@@ -168,6 +189,7 @@ void Clients::Flush() {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
   }
+  LimitActiveSubscribers();
   if (!active_.empty()) {  // For the times of the replies.
     loop_.ReadNs();
     loop_.CatchUpTime();

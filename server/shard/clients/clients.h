@@ -52,7 +52,8 @@ class Clients final : public SessionOwner, public ClientsApi {
   // At the end of an iteration: sends replies, and runs the commands that have waited.
   void Flush();
   bool has_work() {
-    return !yielded_.empty() || !active_.empty() || !run_queue().empty() || lending_.has_work();
+    return !yielded_.empty() || !active_.empty() || !waiting_subscribers_.empty() ||
+           !run_queue().empty() || lending_.has_work();
   }
   void Tick() { lending_.Tick(); }
   void OnSecond();
@@ -98,6 +99,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void Start(Connection& connection);
   void ResumePaused();
   void RunSlices();
+  void LimitActiveSubscribers();
   void LimitSockets();
   void LimitDraining();
   bool StaysOverLimit();
@@ -130,6 +132,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   Lending lending_;
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
+  std::deque<uint64_t> waiting_subscribers_;  // They are active, but flushed in a later iteration.
   std::vector<uint64_t> yielded_;
   std::deque<uint64_t> throttled_;         // See Connection::Receive.
   std::vector<char> busy_buffer_;          // The loop's read buffer holds the script's arguments.

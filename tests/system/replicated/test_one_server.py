@@ -56,6 +56,20 @@ class OneServer(ThreeNodes):
         self.other.start()
         self.eventually(lambda: self.other.answers("PUBSUB", "CHANNELS"), [b"news"])
 
+    def test_a_broadcast_over_several_iterations_keeps_its_order(self) -> None:
+        self.start()
+        patterns, texts = [f"[n{number}]" for number in range(3)], [b"%d" % number for number in range(120)]
+        subscribers = [self.connect(node) for node in (self.leader, self.follower) * 300]
+        for subscriber in subscribers:
+            subscriber.call_all([("PSUBSCRIBE", pattern) for pattern in patterns])
+        self.eventually(lambda: self.leader.call("PUBSUB", "NUMPAT"), len(patterns))
+        replies = self.connect(self.leader).call_all(
+            [command for text in texts for command in (("PUBLISH", "n", text), ("ECHO", text))])
+        self.assertEqual(replies[1::2], texts)
+        for subscriber in subscribers:
+            for text in texts:
+                self.assertEqual({subscriber.read()[3] for _ in patterns}, {text})
+
     def test_notifications_enabled_on_one_node_reach_all_once(self) -> None:
         self.start()
         subscribers = [self.connect(node) for node in self.fleet.servers]

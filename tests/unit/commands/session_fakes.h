@@ -172,6 +172,7 @@ class FakeNode final : ConfigApi,
   int64_t Publish(ChannelKind kind, std::string_view channel, std::string_view) override {
     return static_cast<int64_t>(subscribers_.Find(kind, channel).size());
   }
+  bool MayPushMore() override { return true; }
   bool IsMaster() const override { return true; }
   void Track(std::shared_ptr<const Tracker>, std::function<void()> done) override { done(); }
   std::optional<ClientAddress> AddressOf(uint64_t client) const override {
