@@ -94,6 +94,7 @@ class HttpClients(case.Case):
             with self.subTest(f"{count} {method}"), ThreadPoolExecutor(20) as pool:
                 self.assertNotIn(503, set(pool.map(self.status, clients)))
 
+    @case.measures_memory
     def test_a_crowd_that_sends_half_requests_takes_bounded_memory(self) -> None:
         node = self.start("--maxmemory-process", "128mb")
         before = node.rss_bytes()
