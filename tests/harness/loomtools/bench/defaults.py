@@ -22,6 +22,7 @@ def defaults(options: argparse.Namespace, table: Table) -> None:
                  for title, size, goal in SIZES]
         rows += [Row(f"{name}, pipelined", CACHE, Load(command, HITS, SET), 0.9),
                  Row(f"{name}, 3,000 a second", CACHE, Load(command, LOW_RATE, SET), 1.2)]
+    rows.append(Row("SET of 30 kB in a store", STORE, Load(SET, side_by_side.values(30_000), SET), 1.0))
     rows += [dataclasses.replace(row, setup=STORE, goal=1.3)
              for row in real_programs.ROWS if row.setup is real_programs.DEFAULT]
     real_programs.require(options, rows)
