@@ -286,7 +286,8 @@ void ClientSession::OnPauseEnded() {
 
 bool ClientSession::owes_replies() const {
   return flow_.output_bytes() > 0 || replies_.queue().waits() ||
-         (key_wait && !key_wait->waits.load()) || (backlog_ && !status_.held());
+         (key_wait && !key_wait->waits.load()) ||
+         (backlog_ && (!status_.held() || status_.Has(Hold::kIteration)));
 }
 
 size_t ClientSession::memory_bytes(bool unsent_values) const {

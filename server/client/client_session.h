@@ -43,7 +43,8 @@ class ClientSession final : public Session {
   void OnGateOpened(uint64_t now_ns);
   void OnGatesFailed(const GateError& error);
 
-  // During `work`, the replies are written into `spare`, which is empty before and afterwards.
+  // During `work`, replies are written into `spare`, unless earlier ones are still buffered. It is
+  // empty before and afterwards, but may have been exchanged for the session's own buffer.
   void WithOutputBuffer(std::string& spare, base::FunctionRef<void()> work);
   Output Take();
   void OnSent(size_t size);

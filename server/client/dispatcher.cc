@@ -286,9 +286,9 @@ bool Dispatcher::WaitForNextIteration(const Command& command) {
       !AddsToBacklog(state_, session_, command))
     return false;
   awaits_iteration_ = true;
-  status_.Add(Hold::kMessages);
+  status_.Add(Hold::kIteration);
   context_.services.scheduler.Defer(status_.lifetime().Guard([this] {
-    status_.Release(Hold::kMessages);
+    status_.Release(Hold::kIteration);
     status_.Activate();
   }));
   return true;

@@ -20,6 +20,7 @@ enum class Hold : uint16_t {
   kReplyMemory = 64,     // See ReplyRetry.
   kRequestMemory = 128,  // For a large request or transaction.
   kMessages = 256,       // See AddsToBacklog.
+  kIteration = 512,      // Its next message waits for the next iteration of the event loop.
 };
 
 // A client that waits for memory asks this often, and gets an error after this time.

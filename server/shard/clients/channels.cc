@@ -183,15 +183,15 @@ void Channels::OnFrame(raft::NodeId from, std::string_view frame) {
 }
 
 bool Channels::MayPushMore() {
-  constexpr int64_t kPushesMax = 50'000;
-  return PushesOfIteration() < kPushesMax;
+  constexpr size_t kPushedBytesMax = 32 << 20;
+  return PushedBytesOfIteration() < kPushedBytesMax;
 }
 
-int64_t& Channels::PushesOfIteration() {
+size_t& Channels::PushedBytesOfIteration() {
   const uint64_t iteration = loop_.stats().iterations.total();
-  if (iteration != pushed_iteration_) pushes_ = 0;
+  if (iteration != pushed_iteration_) pushed_bytes_ = 0;
   pushed_iteration_ = iteration;
-  return pushes_;
+  return pushed_bytes_;
 }
 
 void Channels::PublishArrived(size_t kept_bytes_max) {
@@ -234,7 +234,8 @@ int64_t Channels::PublishOnNode(raft::NodeId from, const MessageStamp& stamp,
   Receivers receivers = subscribers().Find(kind, message.channel);
   const int64_t count = std::ssize(receivers);
   if (count == 0 && !for_reader) return 0;
-  PushesOfIteration() += count;
+  constexpr size_t kPushBytes = 512;  // Stands for the work of a push, however small.
+  PushedBytesOfIteration() += receivers.size() * (kPushBytes + message.text.size());
   if (!loop_.state().clustered() && loop_.state().shards == 1 && !for_reader) {
     Deliver(kind, receivers, message.channel, message.text, if_forwarded);  // It needs no copy.
     return count;

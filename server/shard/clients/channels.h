@@ -66,7 +66,7 @@ class Channels final : public ChannelsApi {
     std::string bytes;
   };
 
-  int64_t& PushesOfIteration();
+  size_t& PushedBytesOfIteration();
   void PublishArrived(size_t kept_bytes_max);
   void PublishArrivedLater();
   void PublishFrame(raft::NodeId from, std::string_view frame);
@@ -103,7 +103,7 @@ class Channels final : public ChannelsApi {
   std::deque<Frame> arrived_;              // They wait for a later iteration.
   size_t arrived_bytes_ = 0;
   uint64_t pushed_iteration_ = 0;
-  int64_t pushes_ = 0;  // In that iteration.
+  size_t pushed_bytes_ = 0;  // In that iteration.
 };
 
 }  // namespace server

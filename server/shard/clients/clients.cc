@@ -137,7 +137,12 @@ void Clients::ForEach(base::FunctionRef<void(ClientSession&)> visit) const {
 
 void Clients::OnActive(uint64_t connection) {
   Connection* found = connections_.Find(connection);
-  if (found != nullptr && found->ScheduleFlush()) active_.push_back(connection);
+  if (found == nullptr || !found->ScheduleFlush()) return;
+  if (found->session().subscriptions.any()) {
+    waiting_subscribers_.push_back(connection);
+  } else {
+    active_.push_back(connection);
+  }
 }
 
 void Clients::OnClosed(uint64_t connection) {
@@ -161,25 +166,14 @@ void Clients::RunSlices() {
   }
 }
 
-// Writing to thousands of subscribers would stall the other clients. Those that wait for their turn
-// get more messages with one write.
-void Clients::LimitActiveSubscribers() {
-  constexpr size_t kSubscribersMax = 256;
-  if (waiting_subscribers_.empty() && active_.size() <= kSubscribersMax) return;
-  size_t others = 0;
-  for (const uint64_t connection : active_) {
-    const ClientSession* session = Find(connection);
-    if (session != nullptr && session->subscriptions.any()) {
-      waiting_subscribers_.push_back(connection);
-    } else {
-      active_[others++] = connection;
-    }
-  }
-  active_.resize(others);
-  while (!waiting_subscribers_.empty() && active_.size() < others + kSubscribersMax) {
-    active_.push_back(waiting_subscribers_.front());
-    waiting_subscribers_.pop_front();
-  }
+// Writing to thousands of subscribers would stall the other clients. A subscriber that waits for
+// its turn gets more messages with one write.
+void Clients::TakeWaitingSubscribers() {
+  constexpr ptrdiff_t kSubscribersMax = 256;
+  const auto begin = waiting_subscribers_.begin();
+  const auto end = begin + std::min(kSubscribersMax, std::ssize(waiting_subscribers_));
+  active_.insert(active_.begin(), begin, end);
+  waiting_subscribers_.erase(begin, end);
 }
 
 void Clients::Flush() {
@@ -189,7 +183,7 @@ void Clients::Flush() {
       if (ClientSession* session = Find(connection)) session->Resume();
     }
   }
-  LimitActiveSubscribers();
+  if (!waiting_subscribers_.empty()) TakeWaitingSubscribers();
   if (!active_.empty()) {  // For the times of the replies.
     loop_.ReadNs();
     loop_.CatchUpTime();

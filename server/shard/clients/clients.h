@@ -99,7 +99,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   void Start(Connection& connection);
   void ResumePaused();
   void RunSlices();
-  void LimitActiveSubscribers();
+  void TakeWaitingSubscribers();
   void LimitSockets();
   void LimitDraining();
   bool StaysOverLimit();
@@ -132,7 +132,7 @@ class Clients final : public SessionOwner, public ClientsApi {
   Lending lending_;
   MessageBacklog backlog_{loop_, connections_};
   std::vector<uint64_t> active_;
-  std::deque<uint64_t> waiting_subscribers_;  // They are active, but flushed in a later iteration.
+  std::deque<uint64_t> waiting_subscribers_;  // They join active_ in turn.
   std::vector<uint64_t> yielded_;
   std::deque<uint64_t> throttled_;         // See Connection::Receive.
   std::vector<char> busy_buffer_;          // The loop's read buffer holds the script's arguments.
