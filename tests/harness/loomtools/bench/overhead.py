@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 from .. import server
 from ..deployment import Deployment
+from ..wait import wait_until
 from . import measure
 from .table import Table
 from .throughput import ALWAYS, IN_MEMORY, TYPES
@@ -148,6 +149,9 @@ def _cpu_of_threads(options: argparse.Namespace, table: Table) -> None:
         systems.add("split", server.loomcache_path(), "--threads", "2", *IN_MEMORY, *TWO_PARTITIONS, nodes=1)
         systems.fleets["split"].wait_healed(START_SECONDS)
         results = [(operation, f"pipeline {depth}", found) for operation, depth, found in systems.load("set", "get")]
+        nodes = [fleet.servers[0] for fleet in systems.fleets.values()]
+        wait_until(lambda: all(node.info("stats").get("io_threads_in_use", "0") == "0" for node in nodes),
+                   START_SECONDS, "the I/O threads of the full load have stopped")
         for operation in ("set", "get"):
             run = functools.partial(_run_load, operation=operation, keys=options.scaled(KEYS), rate=FIXED_RATE,
                                     requests=options.scaled(5 * FIXED_RATE))

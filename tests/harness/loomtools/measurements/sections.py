@@ -84,7 +84,7 @@ EVICTION = f"tests/run measure eviction --trace {WEB07}"
 
 SECTIONS = (
     Section("commands", 16, f"tools/bench commands --pin --rounds 1 --scale 0.1 {PEERS} --only '{COMMANDS}'", runs=5),
-    Section("ceiling", 450, "tools/bench ceiling --rounds 3", needs=(_root,), runs=1),
+    Section("ceiling", 640, "tools/bench ceiling --rounds 5", needs=(_root,), runs=1),
     Section("http", 30, "tools/bench http --rounds 5 --scale 0.15", runs=1),
     Section("bulk", 330, "tools/bench bulk --rounds 3 --scale 0.4", runs=1),
     Section("crowds", 150, f"tools/bench crowds --rounds 3 {PEERS}", f"{BRIEFLY} --only '.* 90 .*'", runs=1),
