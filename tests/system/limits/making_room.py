@@ -651,10 +651,11 @@ def main() -> int:
     parser = fixture.parser_of(__doc__)
     parser.add_argument("--partitions", type=int, help="use three nodes with that many partitions")
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
+    parser.add_argument("--half", type=int, choices=(0, 1), help="run every second case, from this one on")
     options = parser.parse_args()
     fixture.enter()
     findings = fixture.Findings()
-    for name in options.cases:
+    for name in options.cases if options.half is None else options.cases[options.half::2]:
         case, settings = CASES[name]
         partitions = options.partitions or (1 if name in CLUSTER_CASES else 0)
         shape = {"view": "one-redis", "partitions": partitions, "serves": ["http"]} if partitions else {}
