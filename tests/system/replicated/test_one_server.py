@@ -58,14 +58,15 @@ class OneServer(ThreeNodes):
 
     def test_a_broadcast_over_several_iterations_keeps_its_order(self) -> None:
         self.start()
-        patterns, texts = [f"[n{number}]" for number in range(3)], [b"%d" % number for number in range(120)]
+        # One batch of these messages passes the bound of an iteration, so the publisher has to wait.
+        patterns, texts = [f"[n{number}]" for number in range(3)], [b"%1500d" % number for number in range(40)]
         subscribers = [self.connect(node) for node in (self.leader, self.follower) * 300]
         for subscriber in subscribers:
             subscriber.call_all([("PSUBSCRIBE", pattern) for pattern in patterns])
         self.eventually(lambda: self.leader.call("PUBSUB", "NUMPAT"), len(patterns))
         replies = self.connect(self.leader).call_all(
-            [command for text in texts for command in (("PUBLISH", "n", text), ("ECHO", text))])
-        self.assertEqual(replies[1::2], texts)
+            [command for text in texts for command in (("PUBLISH", "n", text), ("ECHO", text.strip()))])
+        self.assertEqual(replies[1::2], [text.strip() for text in texts])
         for subscriber in subscribers:
             for text in texts:
                 self.assertEqual({subscriber.read()[3] for _ in patterns}, {text})
