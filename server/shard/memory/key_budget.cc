@@ -66,7 +66,13 @@ void KeyBudget::MeasureProgram(const Sample& sample, uint64_t elapsed_ms) {
   constexpr uint64_t kHolesMs = 10'000;
   const bool is_short =
       sample.parts.PressureOf(sample.resident, sample.reserved) >= MemoryPressure::kCritical;
-  holes_.Update(sample.is_replaying ? 0 : sample.holes, sample.holes, elapsed_ms,
+  // The holes of keys that have gone count only once the keys have grown again. Otherwise each
+  // eviction would cause the next, without any write.
+  const uint64_t vacated = Excess(vacated_bytes_ + data_, sample.data);
+  vacated_bytes_ = std::min(vacated, Excess(sample.holes, holes_.bytes()) + sample.parts.upkeep());
+  if (sample.is_replaying) vacated_bytes_ = 0;
+  const uint64_t lasting = Excess(sample.holes, is_short ? 0 : vacated_bytes_);
+  holes_.Update(sample.is_replaying ? 0 : lasting, sample.holes, elapsed_ms,
                 is_short ? kProgramMs : kHolesMs);
   if (sample.is_in_transit || sample.is_replaying || sample.has_large_work) return;
   const uint64_t rest = Excess(sample.resident, sample.data + sample.holes);

@@ -62,6 +62,9 @@ class KeyBudget {
 
   LastingSize program_;
   LastingSize holes_;
+  // The holes that a fall of the data has left. The two are measured at different times, so it may
+  // exceed them a little.
+  uint64_t vacated_bytes_ = 0;
   uint64_t measured_ms_ = 0;  // The time for which `program_` has been measured.
   uint64_t part_bytes_ = 0;
   uint64_t bytes_ = 0;

@@ -164,6 +164,14 @@ TEST_CASE("key budget: a write evicts what it stores, and the holes of that evic
   CHECK(process.sample.data == 360 * kMb);
 }
 
+TEST_CASE("key budget: holes that stay evict once, although that leaves more") {
+  ModelProcess process;
+  process.closes = 0;
+  process.sample.holes = 12 * kMb;
+  process.Run(12'000);
+  CHECK(process.sample.data == 388 * kMb);
+}
+
 TEST_CASE("key budget: waiting work displaces values that are on disk, and no keys") {
   ModelProcess process;
   process.sample.dropped_bytes = 100 * kMb;
