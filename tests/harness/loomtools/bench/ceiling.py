@@ -46,6 +46,7 @@ class Row:
     tls: bool = False
     has_subscriber: bool = False
     shape: str = "single"
+    load: tuple[tuple[str, object], ...] = ()  # Replaces the options of bench_client. `commands` is only counted.
 
     @property
     def setup(self) -> "Row":
@@ -85,6 +86,7 @@ class Machine:
         cores = 1 + len(self.others)
         self.brakes = cores < LARGE_CORES if options.brake is None else options.brake
         self.threads = options.io_threads or (2 if self.brakes else max(2, min(cores // 2, THREADS_MAX)))
+        self.thread_settings = ["--io-threads", str(self.threads), "--io-threads-always-active", "yes"]
         self.clients = max(1, min(cores - self.threads, 2 * self.threads))
 
     def pin(self, fleet: Deployment, measured: server.Server) -> None:
@@ -150,10 +152,11 @@ def _sample(machine: Machine, row: Row, keys: int, fleet: Deployment, free_us: i
         if row.has_subscriber:
             stack.enter_context(_subscriber(node))
         before = _progress(client, node, command)[0]
+        load = dict(row.load) or {"commands": row.commands, "keys": keys, "value_bytes": row.value_bytes}
         for seed in range(machine.clients):
             stack.enter_context(measure.probe(
-                f"127.0.0.1:{port}", commands=row.commands, keys=keys, value_bytes=row.value_bytes, tls=int(row.tls),
-                pipeline=row.pipeline, connections=CONNECTIONS // machine.clients, seed=time.monotonic_ns() + seed))
+                f"127.0.0.1:{port}", tls=int(row.tls), pipeline=row.pipeline,
+                connections=CONNECTIONS // machine.clients, seed=time.monotonic_ns() + seed, **load))
         wait_until(lambda: _progress(client, node, command)[0] > before, 60, "the clients have connected", POLL_SECONDS)
         machine.pin(fleet, node)
         with machine.braked(free_us):
@@ -168,7 +171,7 @@ def _start(systems: Contestants, machine: Machine, shape: str, peer_name: str, p
     def folder() -> str:
         return tempfile.mkdtemp(dir=systems.options.dir)
 
-    threads = ["--io-threads", str(machine.threads), "--io-threads-always-active", "yes"]
+    threads = machine.thread_settings
     programs = {name: [*command, *threads] for name, command in systems.with_variants().items()}
     programs |= {peer_name: [peer, *threads], f"{peer_name}, one thread": [peer]}
     for name, (program, *settings) in programs.items():
@@ -184,8 +187,8 @@ def _start(systems: Contestants, machine: Machine, shape: str, peer_name: str, p
         systems.fleets[name] = systems.enter_context(fleet)
 
 
-def _measure(options: argparse.Namespace, machine: Machine, row: Row, fleets: dict[str, Deployment],
-             unthreaded: str) -> dict[str, measure.Sample]:
+def measure_row(options: argparse.Namespace, machine: Machine, row: Row, fleets: dict[str, Deployment],
+                unthreaded: str = "") -> dict[str, measure.Sample]:
     """The serial time is the lowest of all settings. The other figures are from the run without the brake."""
     trials = {(name, free_us): fleet for name, fleet in fleets.items() for free_us in machine.settings_of_brake(row)
               if name != unthreaded or free_us == PERIOD_US}
@@ -229,7 +232,7 @@ def ceiling(options: argparse.Namespace, table: Table) -> None:
             for fleet in systems.fleets.values():
                 _fill(options, machine, setup, fleet)
             for name in (name for name, row in rows.items() if row.setup == setup):
-                found = _measure(options, machine, rows[name], systems.fleets, unthreaded)
+                found = measure_row(options, machine, rows[name], systems.fleets, unthreaded)
                 for system in systems.with_variants():
                     show(name, system, found)
     for system, each in ratios.items():

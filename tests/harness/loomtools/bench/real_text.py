@@ -40,9 +40,20 @@ def _files(folder: str, pattern: str) -> list[bytes]:
     return [path.read_bytes() for path in sorted(pathlib.Path(folder).rglob(pattern)) if path.is_file()]
 
 
+def _packages() -> list[dict[str, str]]:
+    return [dict(email.message_from_string(text)) for text in _output("apt-cache", "dumpavail").split("\n\n")]
+
+
+def short_values() -> list[bytes]:
+    """JSON of 50 to 127 bytes."""
+    values = (json.dumps({name: each.get(name) for name in ("Package", "Version", "Section", "Size")}).encode()
+              for each in _packages())
+    return _distinct(each for each in values if 50 <= len(each) < 128)
+
+
 def kinds() -> dict[str, list[bytes]]:
     """It downloads the packages with the HTML, and takes the other files from those that are installed."""
-    records = [dict(email.message_from_string(text)) for text in _output("apt-cache", "dumpavail").split("\n\n")]
+    records = _packages()
     return {"sessions": _distinct(session for each in records for session in _as_php_sessions(each)),
             "JSON": _distinct(json.dumps(each).encode() for each in records),
             "HTML": _pages(),
