@@ -80,6 +80,7 @@ int main(int argc, char** argv) {
     sources.environment.emplace_back(*variable);
   sources.standard_input = &std::cin;
   sources.cores = server::OwnCores();
+  sources.cpu_limit = server::OwnCpuLimit();
   if (const auto text = server::Information(sources.arguments)) {
     std::fputs(*text ? (*text)->c_str() : text->error().c_str(), *text ? stdout : stderr);
     return *text ? 0 : 1;

@@ -113,6 +113,7 @@ loom_test(release.persistence 3600 tests/run tests/system/replicated/test_persis
 set(test_compression tests/run tests/system/integration/test_compression.py ${server} $<TARGET_FILE:loomcache_admin>)
 set(compressed env LOOM_COMPRESSION=force)
 loom_test(integration.compression 600 ${test_compression} Single)
+loom_test(integration.compression_auto 600 ${test_compression} Auto)
 loom_test(integration.compression_cluster 900 ${test_compression} Cluster)
 loom_test(release.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression} Cluster)
 loom_test(release.compressed_search 900 ${compressed} tests/run tests/system/replicated/test_search_commands.py ${server})

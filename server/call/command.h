@@ -88,6 +88,7 @@ enum class Verb : uint8_t {
   kSetString,    // SET, whose options decide whether its reply is known in advance.
   kSparesValue,  // It replaces the values of its keys, or uses only their heads.
   kRestore,      // Like kSparesValue. It may exceed the limit of a store by a little.
+  kCopyStrings,  // It replies with whole strings, and can do so without loading compressed ones.
   kMeasure,      // It replies with the length of a value.
   kMoveKey,      // It gives a value another name or database.
   kSetDeadline,  // It takes memory only for a key that has no deadline yet.

@@ -38,6 +38,12 @@ Compression::Gains GainsByReportedPrefix(const ShardGroup& group, const Settings
   return sums;
 }
 
+std::string_view NameOf(CompressionMode mode, bool has_compressed) {
+  if (mode == CompressionMode::kYes) return "yes";
+  if (mode == CompressionMode::kAuto) return "auto";
+  return has_compressed ? "ending" : "no";
+}
+
 // Clients split a line of INFO at commas and equal signs.
 std::string AsInfoValue(std::string_view text) {
   std::string value;
@@ -57,10 +63,10 @@ std::string CompressionSection(const InfoParts& parts) {
   Compression::Gain sum;
   for (const auto& [prefix, gain] : gains) sum.Add(gain);
   InfoSection section("Compression");
-  const bool is_ending = parts.caller.group().shared().memory.compresses || sum.keys != 0;
-  const std::string_view without_setting = is_ending ? "ending" : "no";
-  section.Add("compression_mode", settings.compression ? "yes" : without_setting);
-  if (parts.hides_sizes || (!settings.compression && !is_ending)) return section.text();
+  const bool has_compressed = parts.caller.group().shared().memory.compresses || sum.keys != 0;
+  const std::string_view mode = NameOf(CompressionOf(parts.caller.state()), has_compressed);
+  section.Add("compression_mode", mode);
+  if (parts.hides_sizes || mode == "no") return section.text();
   for (const GainFigure& figure : kGainFigures)
     section.Add(fmt::format("compression_{}", figure.name), sum.*figure.value);
   size_t number = 0;

@@ -2,6 +2,7 @@
 
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory/data_budget.h"
+#include "server/shard/shard.h"
 #include "storage/disk/file.h"
 #include "storage/disk/small_file.h"
 
@@ -13,7 +14,7 @@ CompressionWatch::CompressionWatch(const Settings& settings, ShardGroup& shards,
       shards_(shards),
       path_(directory + "/compressed"),
       has_file_(!storage::ReadSmallFile(path_).empty()) {
-  shards.shared().memory.compresses = has_file_ || settings.compression;
+  shards.shared().memory.compresses = has_file_ || settings.compression == CompressionMode::kYes;
 }
 
 // Without the setting, the replicas are charged their plain size.
@@ -27,17 +28,19 @@ void CompressionWatch::Tick(uint64_t now_ms) {
   constexpr uint64_t kSettleMs = 2000;
   constexpr uint64_t kWriteAgainMs = 10'000;
   SharedState& shared = shards_.shared();
-  if (settings_.compression) shared.memory.compresses = true;
+  const CompressionMode mode = CompressionOf(shards_[0].state());
+  if (mode == CompressionMode::kYes) shared.memory.compresses = true;
   if (!shared.memory.compresses) return;
   if (!has_file_ && now_ms >= write_due_ms_) {
     write_due_ms_ = now_ms + kWriteAgainMs;
     has_file_ =
         storage::WriteSmallFile(path_, "The data may not fit without compression.\n").has_value();
   }
-  const bool fits = !settings_.compression && FitsPlain();
-  if (!fits && !settings_.compression && !has_warned_)
+  const bool is_off = mode == CompressionMode::kNo;
+  const bool fits = is_off && FitsPlain();
+  if (!fits && is_off && !has_warned_)
     logging::Warn("compression is off, but values stay compressed until they fit without it");
-  if (!fits) has_warned_ = !settings_.compression;
+  if (!fits) has_warned_ = is_off;
   if (!fits || needed_ms_ == 0 || shared.counters.partitions_loading != 0 ||
       SumOverShards(shards_, &ShardMemory::loading_replicas) != 0)
     needed_ms_ = now_ms;

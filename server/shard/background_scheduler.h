@@ -57,7 +57,7 @@ inline constexpr auto kBackgroundPolicies = std::to_array<BackgroundPolicy>({
     {"queries", BackgroundPolicy::kEager, 50},
     {"tags", BackgroundPolicy::kEager, 50},
     {"moves", BackgroundPolicy::kEager, 50},
-    {"compression", BackgroundPolicy::kEager, 25},
+    {"compression", BackgroundPolicy::kShare, 25},  // Compression chooses the share.
     {"tiering", BackgroundPolicy::kShare, 40},
 });
 static_assert(kBackgroundPolicies.size() == static_cast<size_t>(BackgroundTask::kTiering) + 1);

@@ -293,7 +293,7 @@ void Shard::SetSettings(std::shared_ptr<const Settings> settings) {
   coordinator_.workspace_options() = WorkspaceOptionsOf(loop_);
   replicas_.ApplySettings();
   // Compression starts before a limit that comes with it can evict.
-  for (const auto& host : hosts_.all()) maintenance_.compression().StartIfWanted(*host);
+  maintenance_.compression().SetTerms();
   maintenance_.memory().Share();
   maintenance_.PublishMemory();  // Other shards compare it with a new maxmemory.
 }

@@ -74,9 +74,10 @@ void ShardGroup::Run(const std::function<void()>& on_started) {
 
 bool ShardGroup::Destroy() {
   assert(!running_);  // The threads still use their shards.
-  // These two post to the shards' mailboxes.
+  // These post to the shards' mailboxes.
   shared_.rdb_worker.Stop();
   shared_.value_readers.Stop();
+  shared_.compressors.Stop();
   shared_.checkpoint_worker.Stop();
   shared_.lazy_free.worker().Stop();
   bool synced = true;

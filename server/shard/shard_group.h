@@ -132,7 +132,7 @@ struct SharedState {
   std::atomic<bool> expires_actively = true;
   std::atomic<bool> forces_tiering = false;      // DEBUG TIERING
   std::atomic<bool> forces_compression = false;  // DEBUG COMPRESSION
-  Worker trainers{"dictionaries", Worker::OnDemand{.threads_max = 2}};
+  Worker compressors{"compression", Worker::OnDemand{.threads_max = 2, .background = true}};
   Worker value_readers{"values", Worker::OnDemand{.threads_max = 32}};
   Worker checkpoint_worker{"checkpoints"};  // Writers may wait for it.
 

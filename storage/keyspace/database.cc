@@ -2,7 +2,6 @@
 #include <cassert>
 #include <string>
 
-#include "storage/keyspace/key_prefix.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/slot_index.h"
@@ -37,7 +36,9 @@ constexpr size_t kBucketsPerKey = 10;
 
 void Database::PrefetchValue(uint64_t hash) const {
   const Item* const item = table_.Guess(hash);
-  const void* const value = item != nullptr ? item->value_address() : nullptr;
+  if (item == nullptr) return;
+  if (item->is_compressed()) return PrefetchBytes(&item->compressed(), 4 * kCacheLineBytes);
+  const void* const value = item->value_address();
   if (value == nullptr) return;
   PrefetchBytes(value, item->type() == Type::kString ? item->string().size() : kCacheLineBytes);
 }
@@ -272,10 +273,9 @@ void Database::Rename(const HashedKey& from, const HashedKey& to) {
   if (state_.undo != nullptr) state_.undo->BeforeMove({this, from}, {this, to}, *item);
   item->set_flag(Item::kPersisted, false);  // The flag applied to the old key.
   state_.access.OnModified(*item);
-  const bool changes_prefix = KeyPrefixOf(item->key()) != KeyPrefixOf(to.key);
+  const std::string old_key(item->is_compressed() ? item->key() : "");
   item = AddUsed(to, ItemFactory::Rekey(item, to.key));
-  // A restart would compress the value with the dictionary of its new name, perhaps far less well.
-  if (changes_prefix && item->is_compressed()) state_.compressor->Load(index_, *item);
+  if (item->is_compressed()) state_.compressor->OnRenamed(index_, *item, old_key);
   if (state_.pins) state_.pins->OnMoved(item->value_address(), *item);
 }
 

@@ -183,8 +183,8 @@ size_t ItemHead::memory_bytes() const {
 }
 
 size_t ItemHead::value_bytes() const {
-  if (is_compressed_) return compressed().memory_bytes();
   if (type_ == Type::kString) return has_flag(kExternal) ? external_capacity() : 0;
+  if (is_compressed_) return compressed().memory_bytes();
   if (is_cold()) return 0;
   return MeasureValue(loaded(), [](const auto& value) { return value.memory_bytes(); });
 }

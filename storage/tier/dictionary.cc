@@ -30,7 +30,7 @@ class ZstdContexts {
 
   ZSTD_CCtx* const compressing = ZSTD_createCCtx();
   ZSTD_DCtx* const expanding = ZSTD_createDCtx();
-  std::string frame;
+  std::string output;
 
  private:
   ZstdContexts() {
@@ -82,9 +82,15 @@ void CompressedValue::AppendTo(std::string& out) const {
   ExpandTo(out.data() + before);
 }
 
+std::string_view CompressedValue::Expanded() const {
+  std::string& output = ZstdContexts::OfThread().output;
+  output.resize(std::max(output.size(), encoded_bytes()));
+  ExpandTo(output.data());
+  return {output.data(), encoded_bytes()};
+}
+
 CompressedPtr CompressedValue::Clone() const {
-  return dictionary_->NewValue({reinterpret_cast<const char*>(this + 1), frame_bytes_},
-                               encoded_bytes(), plain_bytes());
+  return dictionary_->NewValue(frame(), encoded_bytes(), plain_bytes());
 }
 
 Dictionary::Dictionary(std::string content, const FamilyType* family)
@@ -122,7 +128,8 @@ std::string Dictionary::Train(std::string_view samples, std::span<const size_t> 
   ZDICT_fastCover_params_t parameters = {};
   parameters.k = 400;  // The length of a segment of the dictionary.
   parameters.d = 8;
-  parameters.f = 17;  // The table of frequencies takes 6 bytes times 2 to this power.
+  // The table of frequencies takes 6 bytes times 2 to this power.
+  parameters.f = std::max(static_cast<unsigned>(std::bit_width(bytes)), 17U);
   parameters.accel = 2;
   std::string content(bytes - 1, '\0');  // With its terminator, it fills a size class.
   const size_t size =
@@ -133,7 +140,7 @@ std::string Dictionary::Train(std::string_view samples, std::span<const size_t> 
 
 std::string_view Dictionary::FrameOf(std::string_view encoded) const {
   ZstdContexts& contexts = ZstdContexts::OfThread();
-  std::string& frame = contexts.frame;
+  std::string& frame = contexts.output;
   frame.resize(std::max(frame.size(), ZSTD_compressBound(encoded.size())));
   ZSTD_CCtx_refCDict(contexts.compressing, for_compressing_);
   const size_t size = ZSTD_compress2(contexts.compressing, frame.data(), frame.size(),
@@ -147,13 +154,13 @@ size_t Dictionary::CompressedBytesOf(std::string_view encoded) const {
 }
 
 CompressedPtr Dictionary::Compress(std::string_view encoded, size_t plain_bytes) {
-  assert(std::max(encoded.size(), plain_bytes) <= CompressedValue::kPlainBytesMax);
   return NewValue(FrameOf(encoded), encoded.size(), plain_bytes);
 }
 
 CompressedPtr Dictionary::NewValue(std::string_view frame, size_t encoded_bytes,
                                    size_t plain_bytes) {
   constexpr size_t kFieldMask = (1 << 20) - 1;
+  assert(std::max(encoded_bytes, plain_bytes) <= CompressedValue::kPlainBytesMax);
   void* const memory = std::malloc(AllocatedSize(sizeof(CompressedValue) + frame.size()));
   assert(memory != nullptr);
   frame.copy(static_cast<char*>(memory) + sizeof(CompressedValue), frame.size());

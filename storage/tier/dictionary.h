@@ -32,10 +32,16 @@ class CompressedValue {
   size_t plain_bytes() const { return plain_bytes_; }  // The value's memory once it is loaded.
   void ExpandTo(char* out) const;                      // Writes encoded_bytes().
   void AppendTo(std::string& out) const;
+  std::string_view Expanded() const;  // Valid until the thread next compresses or expands.
   std::unique_ptr<CompressedValue, Free> Clone() const;
+  bool operator==(const CompressedValue& other) const {
+    return dictionary_ == other.dictionary_ && frame() == other.frame();
+  }
 
  private:
   friend class Dictionary;
+
+  std::string_view frame() const { return {reinterpret_cast<const char*>(this + 1), frame_bytes_}; }
 
   Dictionary* dictionary_;
   uint64_t frame_bytes_ : 20;
@@ -48,7 +54,7 @@ using DictionaryPtr = std::shared_ptr<Dictionary>;
 
 class Dictionary {
  public:
-  static constexpr size_t kBytesMax = 64 << 10;
+  static constexpr size_t kBytesMax = 256 << 10;
 
   // `content` is a result of Train, any text that resembles the values, or empty.
   static DictionaryPtr Make(std::string content, const FamilyType* family);
@@ -57,6 +63,9 @@ class Dictionary {
 
   // Both sizes are at most CompressedValue::kPlainBytesMax.
   CompressedPtr Compress(std::string_view encoded, size_t plain_bytes);
+  // The same in two steps. The frame is valid until the thread next compresses or expands.
+  std::string_view FrameOf(std::string_view encoded) const;
+  CompressedPtr NewValue(std::string_view frame, size_t encoded_bytes, size_t plain_bytes);
   size_t CompressedBytesOf(std::string_view encoded) const;  // Before the allocator rounds it.
 
   bool empty() const { return content_.empty(); }
@@ -72,9 +81,7 @@ class Dictionary {
 
   Dictionary(std::string content, const FamilyType* family);
   ~Dictionary();
-  CompressedPtr NewValue(std::string_view frame, size_t encoded_bytes, size_t plain_bytes);
   static void Release(Dictionary* dictionary);
-  std::string_view FrameOf(std::string_view encoded) const;  // Valid until the thread's next call.
 
   const std::string content_;
   const FamilyType* const family_;

@@ -29,7 +29,10 @@ double Training::EstimateMemoryWith(const Dictionary& dictionary) const {
 void Training::Run() {
   constexpr size_t kBytesMin = 4 << 10;
   constexpr double kWorthwhile = 0.95;
-  const size_t wanted = std::bit_floor(std::min(all_bytes() / 128, lessons_.bytes.size() / 8));
+  // A dictionary takes four times its size, and each doubling beyond this gains little.
+  constexpr size_t kUsualBytes = 64 << 10;
+  const size_t paying = std::max(std::min(all_bytes() / 128, kUsualBytes), all_bytes() / 512);
+  const size_t wanted = std::bit_floor(std::min(paying, lessons_.bytes.size() / 8));
   DictionaryPtr trained =
       Dictionary::Make(Dictionary::Train(lessons_.bytes, lessons_.sizes,
                                          std::clamp(wanted, kBytesMin, Dictionary::kBytesMax)),

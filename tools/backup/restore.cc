@@ -114,12 +114,18 @@ class Restoration {
     return Fail(words[0] + " " + words[1] + " failed: " + reply.error().what);
   }
 
+  // The value that the target will have once the backup's settings are restored.
+  std::string ComingSetting(const std::string& name) const {
+    for (const client::Words& command : settings_.commands) {
+      if (command.size() == 4 && command[1] == "SET" && command[2] == name) return command[3];
+    }
+    return present_settings_.empty() ? "" : present_settings_[0].Get(name).text;
+  }
+
   bool WillCompress() const {
-    const client::Words turn_on = {"CONFIG", "SET", "compression", "yes"};
-    const client::Words turn_off = {"CONFIG", "SET", "compression", "no"};
-    if (std::ranges::count(settings_.commands, turn_off) != 0) return false;
-    return std::ranges::count(settings_.commands, turn_on) != 0 ||
-           (!present_settings_.empty() && present_settings_[0].Get("compression").text == "yes");
+    const std::string mode = ComingSetting("compression");
+    return mode == "yes" || (mode == "auto" && ComingSetting("tiering") == "no" &&
+                             ComingSetting("maxmemory-policy") != "noeviction");
   }
 
   // Finds what would stop the restore halfway.

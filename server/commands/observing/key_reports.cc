@@ -382,8 +382,8 @@ void ReportPrefixes(SessionCall& call) {
 }
 
 void ReportCompression(SessionCall& call) {
-  const auto write = [is_on = call.node.settings().compression](const ClusterKeyReport& report,
-                                                                resp::Writer& reply) {
+  const bool is_on = call.node.settings().compression_in_effect() != CompressionMode::kNo;
+  const auto write = [is_on](const ClusterKeyReport& report, resp::Writer& reply) {
     BeginKeyReport(report, 2, reply);
     WriteFigure("compression", is_on ? 1 : 0, reply);
     const std::span<const Tally> rows = FirstRows(report.sum.compression, KeyReport::kRowsMax);

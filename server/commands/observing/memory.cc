@@ -11,7 +11,7 @@
 #include "server/call/numbers.h"
 #include "server/call/replies.h"
 #include "server/platform/config/settings.h"
-#include "storage/keyspace/tiering/dictionaries.h"
+#include "storage/keyspace/tiering/compressor.h"
 
 namespace server::commands {
 namespace {
@@ -145,22 +145,25 @@ void MemoryUsage(Call& call) {
   if (item == nullptr) return call.reply.Null();
   constexpr size_t kTableBytesPerKey = 12;  // One hash table entry at the usual load factor.
   // A load drops spare capacity, which would show whether the value has been compressed.
-  const bool hides_capacity =
-      call.keyspace().compressor() != nullptr && call.user() != nullptr && call.user()->IsTenant();
+  const storage::Compressor* const compressor = call.keyspace().compressor();
+  const bool hides_capacity = compressor != nullptr && !compressor->terms().realms &&
+                              call.user() != nullptr && call.user()->IsTenant();
   const size_t bytes = hides_capacity ? storage::BytesByContents(*item) : item->loaded_bytes();
   call.reply.Integer(static_cast<int64_t>(bytes + kTableBytesPerKey));
 }
 
+// With `auto`, a tenant's dictionaries learn only from keys that it may read; see storage::Realms.
 bool HidesSizes(const SessionCall& call) {
   const acl::User* const user = call.session.login.rights.get();
-  return call.node.settings().compression && user != nullptr && user->IsTenant();
+  return call.node.settings().compression == CompressionMode::kYes && user != nullptr &&
+         user->IsTenant();
 }
 
 bool RefuseIfSizesAreHidden(SessionCall& call) {
   if (!HidesSizes(call)) return false;
   call.reply.Error(
-      "NOPERM with compression, a user who may write keys gets this report only if it may read all "
-      "keys");
+      "NOPERM with compression yes, a user who may write keys gets this report only if it may "
+      "read all keys");
   return true;
 }
 

@@ -79,7 +79,8 @@ void ForceTiering(SessionCall& call) {
 void ForceCompression(SessionCall& call) {
   const bool forces = EqualsIgnoreCase(call.args[2], "force");
   if (!forces && !EqualsIgnoreCase(call.args[2], "auto")) return call.reply.Error(kSyntaxError);
-  if (!call.node.settings().compression) return call.reply.Error("ERR compression is off");
+  if (call.node.settings().compression_in_effect() == CompressionMode::kNo)
+    return call.reply.Error("ERR compression is off");
   call.node.maintenance.ForceCompression(forces);
   call.reply.Ok();
 }

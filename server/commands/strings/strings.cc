@@ -224,10 +224,11 @@ void Set(Call& call) {
 }
 
 void Get(Call& call) {
-  const Call::FoundString found = call.FindString(call.Hash(call.args[1]));
-  if (!found.ok) return;
-  if (found.item == nullptr) return call.reply.Null();
-  call.reply.StoredBulk(found.value);
+  const storage::Item* const item = call.Find(call.args[1]);
+  if (item == nullptr) return call.reply.Null();
+  if (item->type() != storage::Type::kString) return call.reply.Error(kWrongType);
+  if (item->is_compressed()) return call.reply.Bulk(item->compressed().Expanded());
+  call.reply.StoredBulk(item->string());
 }
 
 void GetSet(Call& call) {
@@ -359,8 +360,11 @@ void MGet(Call& call) {
     }
     storage::Item* item = call.Find(keys[at]);
     // A key of another type reads as absent here, rather than fail the whole command.
-    const bool is_string = item != nullptr && item->type() == storage::Type::kString;
-    is_string ? call.reply.Bulk(item->string()) : call.reply.Null();
+    if (item == nullptr || item->type() != storage::Type::kString) {
+      call.reply.Null();
+    } else {
+      call.reply.Bulk(item->is_compressed() ? item->compressed().Expanded() : item->string());
+    }
   }
 }
 

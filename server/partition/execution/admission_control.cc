@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "storage/keyspace/tiering/compressor.h"
+
 namespace server {
 namespace {
 
@@ -64,6 +66,8 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   if ((command.flags & kMayWrite) != 0 && !replica.CanPropose()) return Admission::kNoLeader;
   if (!gates_.reads_by_round() && !replica.HasReadLease(monotonic_ms)) return Admission::kNoLeader;
   if (!command.Has(kGrows | kMayGrow | kMayWrite)) return Admission::kYes;
+  if (command.verb() == Verb::kRestore && state_.keyspace().compressor() != nullptr) [[unlikely]]
+    state_.keyspace().compressor()->Insist();
   if (eviction_.uses_reserve() && !nested) [[unlikely]]
     eviction_.CompressReserve();
   // Evict only before a script starts, so that no key disappears between its reads and writes.

@@ -96,7 +96,7 @@ inline void Execution::RunHandler(const Request& request, Call& call) {
 namespace {
 
 const storage::ItemHead* FirstItemIfCompressing(const Command& command, Call& call) {
-  if (call.keyspace().compressor() == nullptr || command.keys.first != 1) return nullptr;
+  if (!call.keyspace().has_compressed_values() || command.keys.first != 1) return nullptr;
   return call.db().Find(call.Hash(call.args[1]));
 }
 
@@ -123,7 +123,7 @@ bool AddsNoDeadline(const Command& command, Call& call) {
 }
 
 size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
-  if (!keyspace.has_compressed_values()) return 0;
+  if (!keyspace.has_compressed_values() || use.command.verb() == Verb::kCopyStrings) return 0;
   size_t bytes = 0;
   std::unordered_set<const storage::ItemHead*> seen;  // Only once the sum matters.
   ForEachValueToLoad(keyspace, use, [&](const storage::ItemHead& item) {
@@ -131,6 +131,17 @@ size_t BytesToExpand(storage::Keyspace& keyspace, const KeyUse& use) {
       bytes += item.plain_value_bytes();
   });
   return storage::Compressor::BeyondOwnRoom(bytes);
+}
+
+// Whether the handler gets the value as it is. A command on many keys loads no more of them than
+// the compressor has room for.
+bool StaysCompressed(const Command& command, const storage::ItemHead& item,
+                     storage::Keyspace& keyspace) {
+  if (command.verb() != Verb::kCopyStrings || !item.is_compressed()) return false;
+  storage::Compressor& compressor = *keyspace.compressor();
+  return item.type() != storage::Type::kString ||
+         storage::Compressor::BeyondOwnRoom(compressor.added_bytes()) != 0 ||
+         compressor.IsFirstRead(keyspace.Hash(item.key()).hash);
 }
 
 // Each argument may change one element of a frozen value.
@@ -210,6 +221,7 @@ bool Execution::EvictUnreadable(int database, std::string_view key) {
     return std::string(commands::kNoMemoryForCommand);
   const auto load = [&](storage::ItemHead& item) {
     if (item.location().is_lost() && !NeedsValue(use, item)) return;
+    if (StaysCompressed(use.command, item, state_.keyspace())) return;
     if (!tier.IsAtHand(item) && tier.expects_misses())
       fetched_bytes += item.location().value_bytes();
     const size_t unasked = fetched_bytes - fetched.bytes();

@@ -44,7 +44,8 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
   loaded->access().set_density(keyspace().access().density());
   loaded->set_rates(keyspace().rates());
   loaded->set_value_reader(keyspace().value_reader());
-  if (keyspace().compressor() != nullptr) storage::Compressor::Start(*loaded);
+  if (const storage::Compressor* compressor = keyspace().compressor())
+    storage::Compressor::Start(*loaded).SetTerms(compressor->terms());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
   slots_.OnKeyspaceReplaced();

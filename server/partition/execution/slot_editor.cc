@@ -8,6 +8,7 @@
 #include "base/field_codec.h"
 #include "server/partition/execution/transaction_messages.h"
 #include "storage/keyspace/staged_value.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
 
@@ -51,6 +52,8 @@ bool SlotEditor::Run(const SlotEdit& edit, raft::Index index) {
   while (!uncommitted_.empty() && uncommitted_.front().index <= state_.core().commit())
     uncommitted_.pop_front();
   if (index != 0) Remember(edit, index);
+  storage::Compressor* const compressor = state_.keyspace().compressor();
+  if (compressor != nullptr && edit.kind == SlotEdit::Kind::kKeys) compressor->Insist();
   // The watches that came with the last chunk end if the source continues or starts again.
   const SlotRecord& before = state_.slot_record();
   if (before.complete && (edit.kind == SlotEdit::Kind::kKeys ||

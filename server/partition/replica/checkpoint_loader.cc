@@ -9,7 +9,7 @@
 #include "storage/checkpoint/tiering/spill.h"
 #include "storage/checkpoint/tiering/tiered_store.h"
 #include "storage/disk/failpoint.h"
-#include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/compressing_load.h"
 
 namespace server {
 namespace {
@@ -21,12 +21,13 @@ class BoundedLoad {
               storage::PartitionId id)
       : out_(out),
         tier_(terms.is_tiered ? store.tiered() : nullptr),
+        compression_(terms.compression.get()),
         id_(id),
         drops_keys_(terms.drops_keys),
         loader_(std::make_unique<storage::Loader>(*out.keyspace)),
         reservation_(terms.memory, base::MemoryUse::kReplica) {}
 
-  storage::Status Add(const storage::CheckpointRow& row) {
+  storage::Status Add(const storage::CheckpointRow& row, double progress) {
     const uint64_t size = row.is_whole() ? row.value.size() : row.size;
     if (row.offset == 0) NoteLargeKey(out_.largest, row.database, row.key, size);
     if (!loader_) {
@@ -35,7 +36,7 @@ class BoundedLoad {
       return {};
     }
     if (is_dropping_ && row.offset != 0) return {};
-    if (storage::Compressor* compressor = out_.keyspace->compressor()) compressor->CatchUp();
+    if (compression_ != nullptr) compression_->CatchUp(*out_.keyspace, progress);
     const uint64_t row_bytes = std::max<uint64_t>(size, loader_->unfinished_bytes());
     const bool may_drop = drops_keys_ && row.database != storage::kLedgerDatabase;
     bool fits = HasRoomFor(row_bytes, may_drop);
@@ -95,7 +96,8 @@ class BoundedLoad {
   }
 
   LoadedCheckpoint& out_;
-  storage::TieredStore* const tier_;  // Null: all values stay in memory.
+  storage::TieredStore* const tier_;             // Null: all values stay in memory.
+  storage::CompressingLoad* const compression_;  // May be null.
   const storage::PartitionId id_;
   const bool drops_keys_;
   bool is_spill_futile_ = false;
@@ -113,15 +115,17 @@ void CheckpointLoader::Load(std::function<void(LoadedCheckpoint&)> done, LoadTer
   // Loaded keys count as accessed now. The executor's thread needs its own copy of the clock.
   const storage::AccessClock* clock = state_.keyspace().access_clock();
   const storage::AccessClock now = clock == nullptr ? storage::AccessClock() : *clock;
-  terms.compresses = state_.keyspace().compressor() != nullptr;
+  if (const storage::Compressor* compressor = state_.keyspace().compressor())
+    terms.compression = std::make_shared<storage::CompressingLoad>(compressor->terms());
   terms.is_tiered = state_.keyspace().rates().memory_per_disk_byte != 0;
   ++shared_->loads;
-  executor_.Run([loaded, store = store_, id = state_.id(), now, terms = std::move(terms),
-                 shared = shared_] { *loaded = Read(*store, id, now, terms, *shared); },
-                [loaded, done = std::move(done), shared = shared_] {
-                  --shared->loads;
-                  if (shared->alive) done(*loaded);
-                });
+  executor_.Run(
+      [loaded, store = store_, id = state_.id(), now, terms = std::move(terms),
+       shared = shared_]() mutable { *loaded = Read(*store, id, now, std::move(terms), *shared); },
+      [loaded, done = std::move(done), shared = shared_] {
+        --shared->loads;
+        if (shared->alive) done(*loaded);
+      });
 }
 
 LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage::PartitionId id,
@@ -137,7 +141,6 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   shared.keys_to_load.store(info.keys);
   auto keyspace = std::make_unique<storage::Keyspace>(info.hash_seed);
   keyspace->set_access_clock(&now);
-  if (terms.compresses) storage::Compressor::Start(*keyspace);
   for (const auto& [number, file] : files) keyspace->tier().AddFile(file);
   keyspace->set_master_position(info.master_position);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
@@ -150,7 +153,8 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
     if (!*row) break;
     if (terms.omissions.OmitsKey({info.snapshot.last.index}, (*row)->database, (*row)->key))
       continue;
-    if (const storage::Status added = loader.Add(**row); !added) {
+    const double progress = static_cast<double>(keys + 1) / static_cast<double>(info.keys + 1);
+    if (const storage::Status added = loader.Add(**row, progress); !added) {
       return {.error = added.error().what};
     }
     if (!(*row)->continues && ++keys % 1024 == 0)

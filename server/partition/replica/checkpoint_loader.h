@@ -13,6 +13,10 @@
 #include "server/partition/replica/executor.h"
 #include "storage/checkpoint/checkpoint_store.h"
 
+namespace storage {
+class CompressingLoad;
+}
+
 namespace server {
 
 struct LoadedCheckpoint {
@@ -31,7 +35,7 @@ struct LoadTerms {
   Omissions omissions = {};
   bool drops_keys = false;  // Those that do not fit, instead of failing.
   // Load sets these two as the present keyspace has them.
-  bool compresses = false;
+  std::shared_ptr<storage::CompressingLoad> compression = nullptr;
   bool is_tiered = false;
 };
 

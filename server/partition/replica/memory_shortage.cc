@@ -115,9 +115,11 @@ bool MemoryShortage::HasRoomFor(const raft::Entry& entry, bool is_urgent) {
 bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
   constexpr size_t kFreeBytesMin = 1 << 20;
   storage::Compressor* const compressor = state_.keyspace().compressor();
+  const bool compresses = compressor != nullptr && (!compressor->terms().is_auto ||
+                                                    state_.keyspace().has_compressed_values());
   const storage::TierRates& rates = state_.keyspace().rates();
   const bool is_tiered = rates.memory_per_disk_byte != 0 && rates.may_write;
-  if (compressor == nullptr && !is_tiered) return false;
+  if (!compresses && !is_tiered) return false;
   base::Reservation room(memory_, base::MemoryUse::kUpkeep);
   if (room.GrowOrWait(kFreeBytesMin) == base::Grant::kYes) {
     // Clients wait for a new leader, so it pauses only once.
@@ -127,8 +129,7 @@ bool MemoryShortage::YieldToBackground(const raft::Entry& entry) {
   std::vector<LargeKey> largest;
   if (GrowthOf(entry, partition_.applier().omissions(), largest) == 0) return false;
   const bool may_shrink =
-      compressor != nullptr &&
-      (compressor->Hasten() || (!state_.IsLeader() && environment_.closes_holes()));
+      compresses && (compressor->Hasten() || (!state_.IsLeader() && environment_.closes_holes()));
   if (!may_shrink && !is_tiered) return false;
   if (!yield_.since_ms) yield_.since_ms = state_.monotonic_ms();
   return state_.monotonic_ms() - *yield_.since_ms < (may_shrink ? kLongPauseMs : kShortPauseMs);

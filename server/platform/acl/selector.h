@@ -52,6 +52,7 @@ class Selector {
   // For SORT's BY and GET, whose keys are not known in advance.
   bool AllowsAllKeys(uint8_t access) const;
   bool AllowsSomeKeys(uint8_t access) const;
+  const RuleSet& key_patterns() const { return keys_; }  // Empty with all_keys.
 
   std::string CommandsText() const;  // "-@all +get", in the order given.
   std::string KeysText() const;      // "~a %R~b"

@@ -227,6 +227,7 @@ std::expected<void, ConfigError> Config::Settle(const Sources& sources,
   const std::filesystem::path directory = std::filesystem::absolute(settings_.dir, ignored);
   settings_.dir = (directory / "").lexically_normal().parent_path().string();
   if (settings_.cluster_enabled) SettleCluster();
+  settings_.cpu_limit = sources.cpu_limit;
   SettleThreads(sources.cores);
   if (settings_.profile == Profile::kCache) UseCacheDefaults();
   settings_.http_bind_is_given = OriginOf(*FindSetting("http-bind")) != Origin::kDefault;

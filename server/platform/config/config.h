@@ -36,6 +36,7 @@ class Config {
     std::vector<std::string> environment = {};  // All variables, as "NAME=value".
     std::istream* standard_input = nullptr;     // Read if an argument is "-".
     int64_t cores = 1;                          // For `threads auto`.
+    double cpu_limit = 1;
   };
 
   // Supplies the defaults that come from the node's cluster.

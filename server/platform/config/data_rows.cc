@@ -9,6 +9,7 @@ namespace {
 // In the order of the enumerators in settings.h.
 constexpr std::string_view kAppendFsyncs[] = {"everysec", "always", "no"};
 constexpr std::string_view kRdbSaves[] = {"yes", "on-command", "no"};
+constexpr std::string_view kCompressionModes[] = {"no", "auto", "yes"};
 constexpr std::string_view kTieringModes[] = {"no", "followers", "yes"};
 constexpr std::string_view kMaxmemoryPolicies[] = {
     "volatile-lru",   "volatile-lfu", "volatile-random", "volatile-ttl",
@@ -108,9 +109,9 @@ std::vector<Setting> MemoryRows() {
        "The part of `maxmemory-process` that keys leave to requests, replies and scripts, as a "
        "size or a percentage, and at most half. 0 means a sixth up to 80 MiB, or a sixteenth if "
        "that is more."},
-      {"compression", When::kShared, "no", BoolKind{&Settings::compression},
-       "Compress values in memory while they are not in use. It costs CPU, and text then takes "
-       "about a third of the memory."},
+      {"compression", When::kShared, "auto", Enum<&Settings::compression>(kCompressionModes),
+       "Compress values in memory while they are not in use, so that text takes about a third. "
+       "`auto` does so only on a server that would otherwise evict, and only with spare CPU."},
       {"tiering", When::kShared, "no", Enum<&Settings::tiering>(kTieringModes),
        "Which values stay in memory: all, those of leaders, or the hottest that fit. The others "
        "are on disk."},

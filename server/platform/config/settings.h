@@ -27,6 +27,7 @@ enum class LogLevel { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class TlsAuthClients { kNo, kYes, kOptional };
 enum class PipelineOrder { kConnection, kPartition };
 enum class ReadConsistency { kLease, kReadIndex };
+enum class CompressionMode { kNo, kAuto, kYes };
 enum class TieringMode { kNo, kFollowers, kYes };
 inline std::string_view NameOf(TieringMode mode) {
   constexpr std::string_view kNames[] = {"no", "followers", "yes"};
@@ -161,7 +162,8 @@ struct Settings {
   std::string appenddirname;
   std::string appendfilename;
   std::string cluster_config_file;
-  int64_t cores = 1;  // It is no setting; see OwnCores.
+  int64_t cores = 1;     // It is no setting; see OwnCores.
+  double cpu_limit = 1;  // Nor is this; see OwnCpuLimit.
   int64_t threads = 0;
   int64_t io_threads = 0;
   bool io_threads_always_active = false;
@@ -200,7 +202,7 @@ struct Settings {
   // Memory and encodings.
   int64_t maxmemory = 0;  // 0 is no limit.
   MaxmemoryPolicy maxmemory_policy = {};
-  bool compression = false;
+  CompressionMode compression = {};  // See compression_in_effect.
   TieringMode tiering = {};
   int64_t tiering_max_disk = 0;        // 0: derived from the disk.
   int64_t tiering_max_write_rate = 0;  // Bytes per second; 0: no limit.
@@ -343,6 +345,13 @@ struct Settings {
           std::clamp(available_memory - kKernelBytes, 90 * percent, 95 * percent));
     return static_cast<uint64_t>(maxmemory_process >= 0 ? maxmemory_process
                                                         : percent * -maxmemory_process);
+  }
+  // `auto` spends CPU to avoid evictions. With tiering, the disk's size decides those.
+  CompressionMode compression_in_effect() const {
+    const bool evicts_for_memory =
+        maxmemory_policy != MaxmemoryPolicy::kNoEviction && tiering == TieringMode::kNo;
+    if (compression == CompressionMode::kAuto && !evicts_for_memory) return CompressionMode::kNo;
+    return compression;
   }
   bool forwards() const { return cluster_view != ClusterView::kRedisCluster; }
   bool one_redis() const { return cluster_view == ClusterView::kOneRedis; }

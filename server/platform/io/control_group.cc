@@ -12,7 +12,7 @@ namespace server {
 namespace {
 
 // Without a limit, version 2 has the quota "max", and version 1 has -1.
-std::optional<int64_t> CoresIn(const std::filesystem::path& folder) {
+std::optional<double> CoresIn(const std::filesystem::path& folder) {
   int64_t quota_us = 0;
   int64_t period_us = 0;
   if (!(std::ifstream(folder / "cpu.max") >> quota_us >> period_us)) {
@@ -20,7 +20,12 @@ std::optional<int64_t> CoresIn(const std::filesystem::path& folder) {
     std::ifstream(folder / "cpu.cfs_period_us") >> period_us;
   }
   if (quota_us <= 0 || period_us <= 0) return std::nullopt;
-  return quota_us / period_us;
+  return static_cast<double>(quota_us) / static_cast<double>(period_us);
+}
+
+double AllowedCores() {
+  cpu_set_t allowed;
+  return sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
 }
 
 }  // namespace
@@ -48,8 +53,8 @@ std::vector<std::filesystem::path> ControlGroupFolders(const std::filesystem::pa
   return folders;
 }
 
-std::optional<int64_t> ControlGroupCoresMax(const std::filesystem::path& root) {
-  std::optional<int64_t> lowest;
+std::optional<double> ControlGroupCoresMax(const std::filesystem::path& root) {
+  std::optional<double> lowest;
   for (const std::filesystem::path& folder : ControlGroupFolders(root, "cpu")) {
     if (const auto cores = CoresIn(folder)) lowest = std::min(*cores, lowest.value_or(*cores));
   }
@@ -57,11 +62,14 @@ std::optional<int64_t> ControlGroupCoresMax(const std::filesystem::path& root) {
 }
 
 int64_t OwnCores() {
-  cpu_set_t allowed;
-  const int64_t cores =
-      sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
-  const int64_t limit = ControlGroupCoresMax("/").value_or(ContainerMemoryBytes() != 0 ? 1 : cores);
-  return std::clamp<int64_t>(limit, 1, cores);
+  const double cores = AllowedCores();
+  const double limit = ControlGroupCoresMax("/").value_or(ContainerMemoryBytes() != 0 ? 1 : cores);
+  return static_cast<int64_t>(std::clamp(limit, 1.0, cores));
+}
+
+double OwnCpuLimit() {
+  const double cores = AllowedCores();
+  return std::min(ControlGroupCoresMax("/").value_or(cores), cores);
 }
 
 }  // namespace server

@@ -14,11 +14,13 @@ namespace server {
 std::vector<std::filesystem::path> ControlGroupFolders(const std::filesystem::path& root,
                                                        std::string_view controller);
 
-// Returns the lowest CPU limit in those folders, in whole cores, rounded down.
-std::optional<int64_t> ControlGroupCoresMax(const std::filesystem::path& root);
+// Returns the lowest CPU limit in those folders, in cores.
+std::optional<double> ControlGroupCoresMax(const std::filesystem::path& root);
 
 // The cores that this process can count on, at least 1. A container that limits only its memory
 // shares the machine with others, and gets 1.
 int64_t OwnCores();
+// The most CPU that this process can use, in cores. It may be less than 1.
+double OwnCpuLimit();
 
 }  // namespace server

@@ -18,15 +18,18 @@ constexpr int kBackgroundNice = 10;
 
 }  // namespace
 
-Worker::Worker(const std::string& thread_name, bool background) : name_(thread_name) {
-  StartThread(background);
+Worker::Worker(const std::string& thread_name, bool background)
+    : name_(thread_name), background_(background) {
+  StartThread();
 }
 
 Worker::Worker(std::string thread_name, OnDemand on_demand)
-    : name_(std::move(thread_name)), threads_max_(on_demand.threads_max) {}
+    : name_(std::move(thread_name)),
+      background_(on_demand.background),
+      threads_max_(on_demand.threads_max) {}
 
-void Worker::StartThread(bool background) {
-  std::thread& thread = threads_.emplace_back([this, background] { Work(background); });
+void Worker::StartThread() {
+  std::thread& thread = threads_.emplace_back([this] { Work(); });
   pthread_setname_np(thread.native_handle(), name_.substr(0, 15).c_str());
 }
 
@@ -49,7 +52,7 @@ void Worker::Submit(std::function<void()> work) {
     if (stopping_) return;
     queue_.push_back(std::move(work));
     try {
-      if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread(false);
+      if (queue_.size() > waiting_threads_ && threads_.size() < threads_max_) StartThread();
     } catch (const std::system_error& error) {
       // A container may limit its threads. The work waits for a running one, or the next attempt.
       logging::Debug("a thread for {} cannot start: {}", name_, error.what());
@@ -58,12 +61,12 @@ void Worker::Submit(std::function<void()> work) {
   ready_.notify_one();
 }
 
-void Worker::Work(bool background) {
+void Worker::Work() {
   // Leave signals to the event loops, because an interrupted sync counts as failed.
   sigset_t all;
   sigfillset(&all);
   pthread_sigmask(SIG_BLOCK, &all, nullptr);
-  if (background) {
+  if (background_) {
     // Linux keeps a nice value for each thread. A failure to set it is harmless.
     (void)setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), kBackgroundNice);
   }

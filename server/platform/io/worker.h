@@ -17,9 +17,10 @@ class Worker {
   // A `background` thread has a lower priority, so that it does not delay the event loops on a busy
   // machine.
   explicit Worker(const std::string& thread_name, bool background = false);
-  // For work that mostly waits, and may run in any order. A thread starts when all others are busy.
+  // For work that may run in any order. A thread starts when all others are busy.
   struct OnDemand {
     size_t threads_max;
+    bool background = false;
   };
   Worker(std::string thread_name, OnDemand on_demand);
   ~Worker();
@@ -29,10 +30,11 @@ class Worker {
   void Stop();
 
  private:
-  void StartThread(bool background);
-  void Work(bool background);
+  void StartThread();
+  void Work();
 
   const std::string name_;
+  const bool background_;
   const size_t threads_max_ = 1;
   std::mutex mutex_;
   std::condition_variable ready_;

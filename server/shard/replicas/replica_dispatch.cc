@@ -45,7 +45,7 @@ void ReplicaDispatch::OnOpened(PartitionHost& host) {
   partition.notifier().set_tracked_keys(&shard_.tracking().keys());
   partition.applier().set_receipt_sender(shard_.call_sender().forwarder().sender());
   shard_.maintenance().memory().OnOpened(host);
-  shard_.maintenance().compression().StartIfWanted(host);
+  shard_.maintenance().compression().OnOpened(host);
 }
 
 // Checkpoints and digests begin only in iterations that flush their partition.

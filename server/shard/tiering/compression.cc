@@ -4,9 +4,11 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/call/protocol_version.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
+#include "server/shard/tiering/tenant_realms.h"
 #include "storage/keyspace/tiering/compressor.h"
 
 namespace server {
@@ -27,25 +29,38 @@ bool MustFollowLeader(ShardLoop& loop, PartitionHost& host) {
   return leader && leader->compresses;
 }
 
+// The first measurement of the process may come after a load has begun.
+uint64_t BudgetOf(ShardLoop& loop) {
+  const uint64_t budget = DataBudget(loop.group(), loop.settings());
+  return budget != 0 ? budget : loop.settings().process_bytes_max() / 4 * 3;
+}
+
+uint64_t CountPlacedReplicas(const ShardState& state) {
+  uint64_t count = 0;
+  for (uint32_t id = 0; state.clustered() && id < state.partitions(); ++id) {
+    const PartitionPlacement* placement = state.PlacementOf(id);
+    if (placement != nullptr && std::ranges::contains(placement->replicas, state.topology->self))
+      ++count;
+  }
+  return std::max<uint64_t>(count, 1);
+}
+
 }  // namespace
 
+CompressionMode CompressionOf(const ShardState& state) {
+  const CompressionMode mode = state.settings->compression_in_effect();
+  const bool has_040 = state.clustered() && state.topology->protocol_version <= kProtocolOf040;
+  return mode == CompressionMode::kAuto && has_040 ? CompressionMode::kNo : mode;
+}
+
 bool Compresses(ShardLoop& loop) {
-  return loop.settings().compression || loop.shared().memory.compresses;
+  return CompressionOf(loop.state()) != CompressionMode::kNo || loop.shared().memory.compresses;
 }
 
 Compression::Compression(ShardLoop& loop, HostTable& hosts, ShardMemory& gauges)
     : loop_(loop), hosts_(hosts), gauges_(gauges) {
-  loop.background().SetStep(BackgroundTask::kCompression, [this](uint64_t deadline_ns) {
-    constexpr int kRoundsMax = 256;
-    for (int round = 0; StepEach(); ++round) {
-      if (round == kRoundsMax || base::ReadMonotonicNs() >= deadline_ns) return true;
-    }
-    return false;
-  });
-}
-
-void Compression::StartIfWanted(PartitionHost& host) {
-  if (HasSlots(host) && Compresses(loop_)) storage::Compressor::Start(host.keyspace());
+  loop.background().SetStep(BackgroundTask::kCompression,
+                            [this](uint64_t deadline_ns) { return Step(deadline_ns); });
 }
 
 bool Compression::HasPlainPeer(const PartitionHost& host) const {
@@ -64,10 +79,10 @@ bool Compression::HasPlainPeer(const PartitionHost& host) const {
 // The plain charge evicts most of a full cache. A new node may yet learn the shared settings.
 void Compression::WatchPeers() {
   constexpr uint64_t kLastingMs = 5000;
-  const bool has_plain_peer =
-      loop_.settings().compression && std::ranges::any_of(hosts_.all(), [this](const auto& host) {
-        return HasSlots(*host) && HasPlainPeer(*host);
-      });
+  const bool has_plain_peer = CompressionOf(loop_.state()) != CompressionMode::kNo &&
+                              std::ranges::any_of(hosts_.all(), [this](const auto& host) {
+                                return HasSlots(*host) && HasPlainPeer(*host);
+                              });
   if (!has_plain_peer || agreed_ms_ == 0) agreed_ms_ = loop_.monotonic_ms();
   const bool evicts = loop_.settings().maxmemory_policy != MaxmemoryPolicy::kNoEviction;
   const bool lasts = evicts ? loop_.monotonic_ms() - agreed_ms_ > kLastingMs : has_plain_peer;
@@ -76,56 +91,138 @@ void Compression::WatchPeers() {
   has_plain_peer_ = lasts;
 }
 
-void Compression::SetTerms(PartitionHost& host, int64_t room_bytes) {
+std::shared_ptr<const storage::Realms> Compression::CurrentRealms() {
+  if (loop_.settings().compression != CompressionMode::kAuto) return nullptr;
+  if (users_ != loop_.state().users) {
+    users_ = loop_.state().users;
+    storage::Realms realms = RealmsOf(*users_);
+    if (!realms_ || *realms_ != realms)
+      realms_ = std::make_shared<const storage::Realms>(std::move(realms));
+  }
+  return realms_;
+}
+
+Compression::Conditions Compression::Measure() {
+  const auto of_others = [this](Counter ShardMemory::*counter) {
+    return Excess(SumOverShards(loop_.group(), counter), (gauges_.*counter).get());
+  };
+  Conditions node{.mode = CompressionOf(loop_.state()),
+                  .budget = BudgetOf(loop_),
+                  .resident = of_others(&ShardMemory::data_bytes),
+                  .charged = of_others(&ShardMemory::charged_bytes),
+                  .replicas = CountPlacedReplicas(loop_.state())};
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    node.resident += host->keyspace().memory_bytes();
+    node.charged += host->keyspace().charged_bytes();
+  }
+  const uint64_t margin = SumOverShards(loop_.group(), &ShardMemory::dictionary_margin_bytes);
+  node.charged_max = node.budget + std::max(margin, node.budget / 64);
+  return node;
+}
+
+// With `auto`, values stay plain while a quarter of the budget is free, and otherwise while half
+// is.
+void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
+  using Room = storage::Compressor::Room;
   constexpr uint64_t kLeaderIdleMs = 10'000;
   constexpr uint64_t kFollowerIdleMs = 2000;
   storage::Keyspace& keyspace = host.keyspace();
-  const int64_t spare_bytes = static_cast<int64_t>(keyspace.tally().queued_bytes) + room_bytes;
-  keyspace.set_charges_plain(!loop_.settings().compression || has_plain_peer_);
-  storage::Compressor::Start(keyspace).SetTerms(
-      {.expands = !Compresses(loop_),
-       .is_forced = loop_.shared().forces_compression,
-       .spare_bytes = static_cast<size_t>(std::max<int64_t>(spare_bytes, 0)),
-       .now_ms = loop_.monotonic_ms(),
-       .idle_ms = host.partition().serving() ? kLeaderIdleMs : kFollowerIdleMs});
+  const bool is_forced = loop_.shared().forces_compression;
+  const bool is_auto = node.mode == CompressionMode::kAuto && !is_forced;
+  const bool is_wanted = is_auto ? node.budget != 0 : Compresses(loop_);
+  if (!is_wanted && keyspace.compressor() == nullptr) return;
+  const bool serves = host.partition().serving();
+  storage::Compressor::Terms terms{.expands = !Compresses(loop_),
+                                   .is_forced = is_forced,
+                                   .is_auto = is_auto,
+                                   .realms = CurrentRealms(),
+                                   .now_ms = loop_.monotonic_ms(),
+                                   .idle_ms = serves ? kLeaderIdleMs : kFollowerIdleMs};
+  const auto available = static_cast<uint64_t>(loop_.settings().available_memory);
+  uint64_t plain_bytes = (node.budget != 0 ? node.budget : available / 2) / 2;
+  if (is_auto) {
+    terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
+    if (has_begun_ && node.resident > node.budget / 4 * 3) terms.room = Room::kShort;
+    // A follower cannot evict instead.
+    terms.lacks_cpu = serves && has_begun_ && spare_cpu_.is_exhausted();
+    // The queue holds the recent values, so it gives way later than the values of a sweep.
+    plain_bytes = node.budget / 16 * 13;
+  }
+  if (is_auto && node.budget != 0) {
+    terms.bytes_max = Excess(keyspace.charged_bytes() + node.charged_max, node.charged);
+    // Replicas differ in size. If they have needed compression, one may need another's share.
+    const bool may_not_fit =
+        host.shortage().active() || (node.replicas > 1 && loop_.shared().memory.compresses);
+    terms.loaded_plain_bytes = may_not_fit ? 0 : node.budget / 8 * 7 / node.replicas;
+  } else if (is_auto) {
+    terms.loaded_plain_bytes = SIZE_MAX;
+  }
+  // The memory plan adds up the leaders' sizes, so no leader may use its node's whole room.
+  const auto sharers = static_cast<int64_t>(loop_.group().size() * hosts_.all().size());
+  const int64_t room = static_cast<int64_t>(plain_bytes) - static_cast<int64_t>(node.resident);
+  const int64_t spare_bytes =
+      std::min(static_cast<int64_t>(plain_bytes / loop_.state().partitions()),
+               static_cast<int64_t>(keyspace.tally().queued_bytes) + room / std::max(sharers, 1L));
+  terms.spare_bytes = static_cast<size_t>(std::max<int64_t>(spare_bytes, 0));
+  keyspace.set_charges_plain(node.mode == CompressionMode::kNo || has_plain_peer_);
+  storage::Compressor::Start(keyspace).SetTerms(terms);
   storage::Compressor::StopIfExpanded(keyspace);
+  is_used_ = true;
 }
 
-// While half of the node's memory is free, values may stay plain until they are idle.
+void Compression::OnOpened(PartitionHost& host) {
+  if (HasSlots(host) && Compresses(loop_)) SetTerms(host, Measure());
+}
+
+void Compression::SetTerms() {
+  const auto has_compressor = [](const auto& host) {
+    return host->keyspace().compressor() != nullptr;
+  };
+  is_used_ = false;
+  if (!Compresses(loop_) && std::ranges::none_of(hosts_.all(), has_compressor)) return;
+  const Conditions node = Measure();
+  has_begun_ = node.mode == CompressionMode::kAuto && node.budget != 0 &&
+               node.resident > node.budget / 4 * (has_begun_ ? 2 : 3);
+  is_overfull_ = node.charged > node.charged_max;
+  ChooseShare(/*is_optional=*/node.mode == CompressionMode::kAuto && !is_overfull_);
+  if (has_begun_) {
+    spare_cpu_.Update({.now_ms = loop_.monotonic_ms(), .used_us = base::ReadProcessCpuMicros()},
+                      loop_.settings().cpu_limit);
+  }
+  for (const auto& host : hosts_.all()) {
+    if (!HasSlots(*host)) continue;
+    SetTerms(*host, node);
+    if (node.mode == CompressionMode::kAuto && host->keyspace().has_compressed_values())
+      loop_.shared().memory.compresses = true;
+  }
+}
+
+// On a busy loop, optional work gets just enough for a cache that is mostly read.
+void Compression::ChooseShare(bool is_optional) {
+  constexpr uint64_t kOptionalPercentMin = 3;
+  constexpr uint64_t kPercentMin = 40;
+  spare_time_.Update({.now_ms = loop_.monotonic_ms(), .busy_ms = loop_.events().busy_ms()});
+  loop_.background().SetPercent(
+      BackgroundTask::kCompression,
+      std::max(spare_time_.percent(), is_optional ? kOptionalPercentMin : kPercentMin));
+}
+
 void Compression::Tick() {
   constexpr uint64_t kPublishEveryMs = 100;
   for (const auto& host : hosts_.all()) {
     if (MustFollowLeader(loop_, *host)) loop_.shared().memory.compresses = true;
   }
-  const bool compresses = Compresses(loop_);
-  const auto has_compressor = [](const auto& host) {
-    return host->keyspace().compressor() != nullptr;
-  };
-  if (!compresses && !is_used_ && std::ranges::none_of(hosts_.all(), has_compressor)) return;
-  uint64_t budget = DataBudget(loop_.group(), loop_.settings());
-  if (budget == 0) budget = static_cast<uint64_t>(loop_.settings().available_memory) / 2;
-  uint64_t resident = 0;
-  for (const auto& host : hosts_.all())
-    resident += HasSlots(*host) ? host->keyspace().memory_bytes() : 0;
-  resident +=
-      Excess(SumOverShards(loop_.group(), &ShardMemory::data_bytes), gauges_.data_bytes.get());
-  const int64_t room = static_cast<int64_t>(budget / 2) - static_cast<int64_t>(resident);
-  is_used_ = false;
-  for (const auto& host : hosts_.all()) {
-    if (!HasSlots(*host) || (!compresses && host->keyspace().compressor() == nullptr)) continue;
-    // The memory plan adds up the leaders' sizes, so no leader may use its node's whole room.
-    const int64_t own_room = static_cast<int64_t>(budget / 2 / loop_.state().partitions()) -
-                             static_cast<int64_t>(host->keyspace().tally().queued_bytes);
-    const auto sharers = static_cast<int64_t>(loop_.group().size() * hosts_.all().size());
-    SetTerms(*host, std::min(own_room, room / sharers));
-    is_used_ = true;
-  }
+  const bool was_used = is_used_;
+  SetTerms();
+  if (!is_used_ && !was_used && agreed_ms_ == 0) return;
   if (!is_used_ || loop_.monotonic_ms() - published_ms_ >= kPublishEveryMs) {
     WatchPeers();
     Publish();
   }
   if (!is_used_) agreed_ms_ = 0;
-  if (StepEach()) loop_.background().Wake(BackgroundTask::kCompression);
+  is_due_ = true;
+  if (Step(/*deadline_ns=*/0)) loop_.background().Wake(BackgroundTask::kCompression);
 }
 
 void Compression::Publish() {
@@ -161,28 +258,90 @@ Compression::Gains Compression::gains() const {
 void Compression::KeepUp() {
   if (!is_used_) return;
   for (const auto& host : hosts_.all()) {
-    if (storage::Compressor* compressor = host->keyspace().compressor()) compressor->KeepUp();
+    storage::Compressor* const compressor = host->keyspace().compressor();
+    if (compressor == nullptr || compressor->added_bytes() == 0) continue;
+    compressor->KeepUp();
+    if (!MayFillBatch() || !compressor->has_backlog()) continue;
+    is_due_ = true;
+    loop_.background().Wake(BackgroundTask::kCompression);
   }
 }
 
-bool Compression::StepEach() {
+// With a deadline of 0, it only looks for work.
+bool Compression::Step(uint64_t deadline_ns) {
+  if (!finished_.empty()) {
+    if (deadline_ns == 0) return true;
+    const Finished next = std::move(finished_.front());
+    finished_.pop_front();
+    --batches_;
+    PartitionHost* const host = hosts_.Find(next.partition);
+    if (host != nullptr && host->keyspace().compressor() != nullptr)
+      host->keyspace().compressor()->Install(*next.batch);
+    return true;
+  }
+  constexpr int kSamplesMax = 256;
   bool has_work = false;
-  bool is_training = std::ranges::any_of(hosts_.all(), [](const auto& host) {
+  for (int round = 0; round < kSamplesMax && Sample(); ++round) {
+    has_work = true;
+    if (base::ReadMonotonicNs() >= deadline_ns) break;
+  }
+  for (size_t left = hosts_.all().size(); is_due_ && left != 0; --left) {
+    if (!MayFillBatch()) return has_work;
+    if (FillBatch(*hosts_.all()[next_host_++ % hosts_.all().size()], deadline_ns)) return true;
+  }
+  is_due_ = false;
+  return has_work;
+}
+
+bool Compression::MayFillBatch() const {
+  constexpr size_t kBatchesMax = 4;
+  return batches_ < kBatchesMax && (!has_begun_ || is_overfull_ || spare_cpu_.has_some());
+}
+
+// Returns true if the replica may have more work.
+bool Compression::FillBatch(PartitionHost& host, uint64_t deadline_ns) {
+  constexpr int kStepsMax = 1024;
+  storage::Compressor* const compressor = host.keyspace().compressor();
+  if (compressor == nullptr) return false;
+  storage::CompressionBatch batch;
+  bool has_work = compressor->Step(batch);
+  for (int steps = 1; has_work && steps < kStepsMax && !batch.is_full(); ++steps) {
+    if (base::ReadMonotonicNs() >= deadline_ns) break;
+    has_work = compressor->Step(batch);
+  }
+  if (batch.empty()) return has_work;
+  ++batches_;
+  const Finished job{host.id(), std::make_shared<storage::CompressionBatch>(std::move(batch))};
+  workers_.Run([batch = job.batch.get()] { batch->Run(); },
+               [this, job] {
+                 finished_.push_back(job);
+                 loop_.background().Wake(BackgroundTask::kCompression);
+               });
+  return has_work;
+}
+
+// Returns false if there is nothing to sample.
+bool Compression::Sample() {
+  const auto is_training = [](const auto& host) {
     storage::Compressor* const compressor = host->keyspace().compressor();
     return compressor != nullptr && compressor->dictionaries().is_training();
-  });
+  };
+  const bool has_training = std::ranges::any_of(hosts_.all(), is_training);
   for (const auto& host : hosts_.all()) {
     storage::Compressor* const compressor = host->keyspace().compressor();
-    if (compressor == nullptr) continue;
-    has_work = compressor->Step() || has_work;
-    storage::Dictionaries& dictionaries = compressor->dictionaries();
-    const bool awaits_other = is_training && !dictionaries.is_training();
-    if (awaits_other || !dictionaries.Sample()) continue;
-    has_work = is_training = true;
-    if (auto training = dictionaries.TakeTraining())
-      loop_.shared().trainers.Submit([training] { training->Run(); });
+    if (compressor == nullptr || (has_training && !is_training(host))) continue;
+    compressor->Conclude();
+    if (!compressor->dictionaries().Sample()) continue;
+    if (auto training = compressor->dictionaries().TakeTraining()) {
+      workers_.Run([training] { training->Run(); },
+                   [this] {
+                     is_due_ = true;
+                     loop_.background().Wake(BackgroundTask::kCompression);
+                   });
+    }
+    return true;
   }
-  return has_work;
+  return false;
 }
 
 }  // namespace server

@@ -5,11 +5,10 @@
 
 #include "base/system_random.h"
 #include "server/platform/logging/logging.h"
-#include "server/shard/tiering/compression.h"
 #include "server/transfer/psync/definition_edits.h"
 #include "storage/checkpoint/full_checkpoint.h"
 #include "storage/checkpoint/tiering/spill.h"
-#include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/compressing_load.h"
 
 namespace server {
 namespace {
@@ -34,12 +33,15 @@ std::function<storage::Status(storage::Keyspace&)> SpillFor(const Settings& sett
   };
 }
 
-std::function<storage::Status(storage::Keyspace&)> ShrinkFor(ShardLoop& loop,
-                                                             storage::TieredStore* store) {
-  auto spill = SpillFor(loop.settings(), store);
-  if (!Compresses(loop)) return spill;
-  return [spill](storage::Keyspace& keyspace) {
-    storage::Compressor::Start(keyspace).CatchUp();
+// The load will replace `present`.
+std::function<storage::Status(storage::Keyspace&)> ShrinkFor(
+    const storage::Keyspace& present, const std::shared_ptr<const LoadProgress>& progress,
+    std::function<storage::Status(storage::Keyspace&)> spill) {
+  if (present.compressor() == nullptr) return spill;
+  const auto load = std::make_shared<storage::CompressingLoad>(present.compressor()->terms());
+  return [load, progress, spill = std::move(spill)](storage::Keyspace& keyspace) {
+    load->CatchUp(keyspace, static_cast<double>(progress->bytes + 1) /
+                                static_cast<double>(progress->total_bytes + 1));
     return spill ? spill(keyspace) : storage::Status();
   };
 }
@@ -74,20 +76,22 @@ void DataLoader::Load() {
   snapshot_.last = checkpoints().newest();
   snapshot_.configuration = state.core().configuration();
   const storage::EvictionPolicy& policy = partition().eviction().policy();
-  const LoadOptions options{.hash_seed = base::RandomBits(),
-                            .thresholds = state.thresholds(),
-                            .access_clock = loop_.access_clock(),
-                            .databases = state.options().databases,
-                            .now_ms = state.wall_ms(),
-                            .keeps_expired = state.follows_master(),
-                            .for_replica = state.follows_master(),
-                            .accepts_truncated = loop_.settings().aof_load_truncated,
-                            .corrupt_tail_bytes_max = static_cast<uint64_t>(
-                                loop_.settings().aof_load_corrupt_tail_max_size),
-                            .checks_checksum = loop_.settings().rdbchecksum,
-                            .names = loop_.state().command_names,
-                            .memory = loop_.state().memory,
-                            .spill = ShrinkFor(loop_, worker_.store().tiered())};
+  const LoadOptions options{
+      .hash_seed = base::RandomBits(),
+      .thresholds = state.thresholds(),
+      .access_clock = loop_.access_clock(),
+      .databases = state.options().databases,
+      .now_ms = state.wall_ms(),
+      .keeps_expired = state.follows_master(),
+      .for_replica = state.follows_master(),
+      .accepts_truncated = loop_.settings().aof_load_truncated,
+      .corrupt_tail_bytes_max =
+          static_cast<uint64_t>(loop_.settings().aof_load_corrupt_tail_max_size),
+      .checks_checksum = loop_.settings().rdbchecksum,
+      .names = loop_.state().command_names,
+      .memory = loop_.state().memory,
+      .spill = ShrinkFor(state.keyspace(), progress_,
+                         SpillFor(loop_.settings(), worker_.store().tiered()))};
   const bool may_evict = job_.may_evict && !state.follows_master() && policy.evicts_any();
   const auto old = std::make_shared<std::unique_ptr<storage::Keyspace>>(
       partition().ReplaceKeyspace(std::make_unique<storage::Keyspace>(options.hash_seed)));

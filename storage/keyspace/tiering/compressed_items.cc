@@ -22,6 +22,8 @@ Item* ItemFactory::WithCompressed(Item* item, CompressedPtr value) {
     item = Reshape(item, item->key(), item->has_flag(Item::kExpirySlot), Item::kExternal);
   FreeValue(item);
   item->is_compressed_ = true;
+  // Eviction weighs many items, and would otherwise miss the CPU's cache twice for each.
+  if (item->type_ == Type::kString) item->set_external(nullptr, value->memory_bytes());
   item->Store(item->pointer_offset(), value.release());
   return item;
 }

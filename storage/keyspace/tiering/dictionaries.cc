@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 #include "base/random.h"
@@ -12,6 +13,8 @@
 
 namespace storage {
 namespace {
+
+constexpr size_t kLongBytes = 128;
 
 const FamilyType* FamilyOrNull(const ItemHead& item) {
   return item.type() == Type::kFamily ? &item.family_type() : nullptr;
@@ -35,11 +38,33 @@ bool SurvivesCompression(const ItemHead& item) {
 }
 
 bool IsCompressible(const ItemHead& item) {
-  constexpr size_t kBytesMin = 128;
+  // A compressed string needs 32 bytes for pointers and sizes, so a shorter one gains no fifth.
+  constexpr size_t kStringBytesMin = 96;
   if (item.needs_load()) return item.is_compressed();
-  if (!SurvivesCompression(item)) return false;
-  if (item.type() != Type::kString) return item.value_bytes() >= kBytesMin;
-  return item.value_size() >= kBytesMin && !LooksRandom(item.loaded().string());
+  if (item.type() != Type::kString)
+    return SurvivesCompression(item) && item.value_bytes() >= kLongBytes;
+  return item.value_size() >= kStringBytesMin && SurvivesCompression(item) &&
+         !LooksRandom(item.loaded().string());
+}
+
+bool IsQuickToLoad(const ItemHead& item) {
+  constexpr size_t kBytesMax = 4 << 10;
+  constexpr size_t kFewElements = 32;  // Clients read such a value whole, as a cached page.
+  if (!item.changes_in_place() || item.value_bytes() <= kBytesMax) return true;
+  return item.type() != Type::kFamily && item.value_size() <= kFewElements;
+}
+
+size_t BytesSavedBy(const CompressedValue& value, const ItemHead& item) {
+  constexpr size_t kPointerBytes = 16;  // An inline string's item grows by them.
+  if (value.encoded_bytes() >= kLongBytes || item.type() != Type::kString) {
+    const size_t plain = value.plain_bytes();
+    const size_t compressed = value.memory_bytes() + kPointerBytes;
+    return compressed <= plain - plain / 8 ? plain - compressed : 0;
+  }
+  const size_t head = sizeof(Item) + (item.expires() ? sizeof(int64_t) : 0) + item.key().size();
+  const size_t plain = AllocationBytes(head + value.encoded_bytes());
+  const size_t compressed = AllocationBytes(head + kPointerBytes) + value.memory_bytes();
+  return 5 * compressed <= 4 * plain ? plain - compressed : 0;
 }
 
 std::string_view PayloadOf(const ItemHead& item, std::string& buffer) {
@@ -60,28 +85,38 @@ size_t BytesByContents(const ItemHead& item) {
   return AllocationBytes(kItemBytes + item.key().size()) + AllocationBytes(bytes);
 }
 
+std::string_view Dictionaries::RealmOf(const ItemHead& item) const {
+  return realms_ != nullptr ? realms_->Of(item.key()).value_or("") : "";
+}
+
+std::string_view Dictionaries::PrefixOf(const ItemHead& item) const {
+  return item.key().substr(0, std::max(KeyPrefixOf(item.key()).size(), RealmOf(item).size()));
+}
+
 Dictionaries::Kind* Dictionaries::FindKind(std::string_view prefix, const ItemHead& item) {
-  for (Kind& kind : kinds_) {
-    if (kind.prefix == prefix && kind.type == item.type() &&
-        kind.dictionary->family() == FamilyOrNull(item))
-      return &kind;
+  const auto [begin, end] = by_prefix_.equal_range(prefix);
+  for (const auto& [name, kind] : std::ranges::subrange(begin, end)) {
+    if (kind->type == item.type() && kind->dictionary->family() == FamilyOrNull(item)) return kind;
   }
   return nullptr;
 }
 
 Dictionaries::Kind& Dictionaries::OthersLike(const ItemHead& item) {
-  Kind* const others = FindKind("", item);
-  return others != nullptr ? *others : AddKind("", item);
+  const std::string_view realm = RealmOf(item);
+  Kind* const others = FindKind(realm, item);
+  return others != nullptr ? *others : AddKind(realm, item);
 }
 
 Dictionaries::Kind& Dictionaries::OwnerOf(const ItemHead& item) {
-  Kind* const own = FindKind(KeyPrefixOf(item.key()), item);
+  Kind* const own = FindKind(PrefixOf(item), item);
   return own != nullptr && !own->dictionary->empty() ? *own : OthersLike(item);
 }
 
 Dictionaries::Kind& Dictionaries::AddKind(std::string_view prefix, const ItemHead& item) {
-  return kinds_.emplace_back(
+  Kind& kind = kinds_.emplace_back(
       Kind{std::string(prefix), item.type(), Dictionary::Make("", FamilyOrNull(item))});
+  by_prefix_.emplace(kind.prefix, &kind);
+  return kind;
 }
 
 // A restart loads the prefixes in a random mix, and must find those that were written one after
@@ -90,7 +125,7 @@ void Dictionaries::CountPrefixOf(const ItemHead& item, size_t bytes) {
   constexpr size_t kKindsMax = 128;
   constexpr size_t kPrefixesMax = 4 * kKindsMax;
   if (kinds_.size() >= kKindsMax) return;
-  const std::string_view prefix = KeyPrefixOf(item.key());
+  const std::string_view prefix = PrefixOf(item);
   const uint64_t hash = keyspace_.Hash(prefix).hash + static_cast<uint64_t>(item.type());
   size_t& sum = prefix_bytes_[hash];
   sum += std::min(bytes, kPeriodBytesMin / 32);  // A few large values make no kind.
@@ -107,14 +142,46 @@ void Dictionaries::CountPrefixOf(const ItemHead& item, size_t bytes) {
   std::erase_if(prefix_bytes_, [&](const auto& count) { return count.second <= *median; });
 }
 
-void Dictionaries::OnCompressed(const ItemHead& item, const CompressedValue& value) {
+bool Dictionaries::OnCompressed(const ItemHead& item, const CompressedValue& value,
+                                size_t saved_bytes) {
+  const std::string_view prefix = PrefixOf(item);
   Kind& owner = OwnerOf(item);
+  Kind* const own = owner.prefix == prefix ? &owner : FindKind(prefix, item);
   CountValue(owner, value);
-  const std::string_view prefix = KeyPrefixOf(item.key());
-  if (owner.prefix == prefix) return;
-  Kind* const own = FindKind(prefix, item);
-  if (own == nullptr) return CountPrefixOf(item, value.encoded_bytes());
-  CountValue(*own, value);
+  if (own == nullptr) {
+    CountPrefixOf(item, value.encoded_bytes());
+  } else if (own != &owner) {
+    CountValue(*own, value);
+  }
+  return Judge(own != nullptr ? *own : owner, value, saved_bytes);
+}
+
+// Returns true if the kind is no longer futile. Short values shrink only after a training.
+bool Dictionaries::Judge(Kind& kind, const CompressedValue& value, size_t saved_bytes) {
+  constexpr uint32_t kTrialValues = 256;
+  if (!kind.is_trained) return false;
+  kind.trial.plain_bytes += value.plain_bytes();
+  kind.trial.saved_bytes += saved_bytes;
+  ++kind.trial.values;
+  if (kind.trial.values < kTrialValues) return false;
+  const Trial trial = std::exchange(kind.trial, {});
+  const bool was_futile = kind.is_futile;
+  SetFutile(kind, trial.saved_bytes < trial.plain_bytes / (was_futile ? 8 : 16));
+  return was_futile && !kind.is_futile;
+}
+
+void Dictionaries::SetFutile(Kind& kind, bool is_futile) {
+  if (kind.is_futile) --futile_kinds_;
+  kind.is_futile = is_futile;
+  if (kind.is_futile) ++futile_kinds_;
+}
+
+bool Dictionaries::SkipsFutile(const ItemHead& item) {
+  constexpr uint64_t kValuesPerTry = 128;
+  const Kind* const own = FindKind(PrefixOf(item), item);
+  if (!(own != nullptr ? *own : OthersLike(item)).is_futile) return false;
+  ++futile_values_;
+  return futile_values_ % kValuesPerTry != 0;
 }
 
 void Dictionaries::CountValue(Kind& kind, const CompressedValue& value) {
@@ -147,10 +214,11 @@ bool Dictionaries::IsSampled(const ItemHead& item) {
   const std::string& prefix = trained_->prefix;
   if (item.type() != trained_->type || !item.key().starts_with(prefix) || !IsCompressible(item))
     return false;
-  return (prefix.empty() ? &OwnerOf(item) : FindKind(KeyPrefixOf(item.key()), item)) == trained_;
+  if (realms_ != nullptr && !realms_->Of(item.key())) return false;
+  return FindKind(PrefixOf(item), item) == trained_ || &OwnerOf(item) == trained_;
 }
 
-bool Dictionaries::Sample() {
+bool Dictionaries::Sample(double progress) {
   if (!training_) {
     const auto due = std::ranges::find(kinds_, 0U, &Kind::periods_left);
     if (due == kinds_.end()) return false;
@@ -166,11 +234,13 @@ bool Dictionaries::Sample() {
   walk_->Step([&](int, const ItemHead& item) {
     if (IsSampled(item)) training_->Add(PayloadOf(item, buffer));
   });
-  const size_t wanted = std::clamp<size_t>(keyspace_.memory_bytes() / 16, 256 << 10, 2 << 20);
+  const size_t wanted = std::clamp<size_t>(keyspace_.memory_bytes() / 16, 256 << 10, 3 << 20);
   if (!walk_->done() && training_->sampled_bytes() < wanted) return true;
   const auto visited = static_cast<double>(walk_->visited() + 1);
-  training_->EndSample(
-      walk_->done() ? 1 : std::min(visited / static_cast<double>(keyspace_.size() + 1), 1.0));
+  const double share =
+      walk_->done() ? 1 : std::min(visited / static_cast<double>(keyspace_.size() + 1), 1.0);
+  training_->EndSample(share * progress);
+  sampled_progress_ = progress;
   walk_.reset();
   return true;
 }
@@ -186,12 +256,16 @@ bool Dictionaries::Conclude() {
   if (!training_ || !training_->done()) return false;
   const std::shared_ptr<Training> training = std::move(training_);
   Kind& kind = *std::exchange(trained_, nullptr);
-  kind.period_bytes = std::max(training->all_bytes() / 4, kPeriodBytesMin);
+  const double present_bytes = static_cast<double>(training->all_bytes()) * sampled_progress_;
+  kind.period_bytes = std::max(static_cast<size_t>(present_bytes / 4), kPeriodBytesMin);
+  kind.is_trained = true;
   kind.pause_periods = training->better() ? 1 : std::min(2 * kind.pause_periods, kPausePeriodsMax);
   kind.periods_left = kind.pause_periods;
   std::erase_if(kind.replaced, [](const DictionaryPtr& each) { return each->values() == 0; });
   if (!training->better()) return false;
   kind.replaced.push_back(std::exchange(kind.dictionary, training->better()));
+  kind.trial = {};
+  SetFutile(kind, false);
   return true;
 }
 
@@ -200,9 +274,20 @@ void Dictionaries::Forget() {
   training_.reset();
   walk_.reset();
   for (Kind& kind : kinds_) {
+    SetFutile(kind, false);
     if (kind.dictionary->empty()) continue;
     kind.replaced.push_back(kind.dictionary);
     kind = {kind.prefix, kind.type, Dictionary::Make("", kind.dictionary->family()), kind.replaced};
+  }
+  IndexKinds();
+}
+
+void Dictionaries::IndexKinds() {
+  by_prefix_.clear();
+  futile_kinds_ = 0;
+  for (Kind& kind : kinds_) {
+    by_prefix_.emplace(kind.prefix, &kind);
+    if (kind.is_futile) ++futile_kinds_;
   }
 }
 
@@ -213,12 +298,15 @@ void Dictionaries::DropUnused() {
     std::erase_if(kind.replaced, [](const DictionaryPtr& each) { return each->values() == 0; });
     ++kind.idle_seconds;
   }
-  kinds_.remove_if([this](const Kind& kind) {
+  const size_t dropped = kinds_.remove_if([this](const Kind& kind) {
     if (&kind == trained_ || !kind.replaced.empty() || kind.dictionary->values() != 0) return false;
     // Short values stay plain until there is a dictionary, so a kind without one goes on counting.
-    const bool is_abandoned = !kind.prefix.empty() && kind.idle_seconds > kIdleSecondsMax;
-    return !kind.dictionary->empty() || keyspace_.size() == 0 || is_abandoned;
+    // A futile kind would be trained again in vain.
+    const bool is_idle = kind.idle_seconds > kIdleSecondsMax;
+    if (kind.dictionary->empty()) return keyspace_.size() == 0 || (is_idle && !kind.prefix.empty());
+    return keyspace_.size() == 0 || is_idle || !kind.is_futile;
   });
+  if (dropped != 0) IndexKinds();
 }
 
 void Dictionaries::ForEach(

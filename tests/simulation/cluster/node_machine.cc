@@ -7,6 +7,7 @@
 #include "server/shard/replicas/leadership.h"
 #include "server/shard/shard.h"
 #include "server/shard/shard_group.h"
+#include "storage/tier/dictionary.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/simulation/uncounted.h"
 
@@ -80,7 +81,11 @@ uint64_t ErrorsOf(const DiskFaultCounts& counts) {
 }  // namespace
 
 NodeMachine::NodeMachine(Stage& stage, Seat seat, const std::vector<NodeObserver*>& observers)
-    : Machine(stage, seat, stage.plan.hardware), stage_(stage), observers_(observers) {}
+    : Machine(stage, seat, stage.plan.hardware), stage_(stage), observers_(observers) {
+  // All nodes and runs share a thread, whose buffer would otherwise count for the first user.
+  storage::Dictionary::Make("", nullptr)
+      ->CompressedBytesOf(std::string(storage::CompressedValue::kPlainBytesMax, 'x'));
+}
 
 // What server/main.cc does, without the parts that concern a terminal.
 int NodeMachine::Main() {

@@ -1,5 +1,6 @@
 // The values of the other workloads are compressed after each command, on each node by itself.
-#include "storage/tier/dictionary.h"
+#include <array>
+
 #include "tests/simulation/workloads/client.h"
 #include "tests/simulation/workloads/workloads.h"
 
@@ -9,22 +10,20 @@ namespace {
 // Two workloads count on the plain size of their values.
 bool PrepareCompression(Plan& plan, Random& /*random*/) {
   if (plan.Has("memory") || plan.Has("heavy-slot")) return false;
-  // All nodes and runs share a thread, whose buffer would otherwise count for the first user.
-  storage::Dictionary::Make("", nullptr)
-      ->CompressedBytesOf(std::string(storage::CompressedValue::kPlainBytesMax, 'x'));
   plan.settings["compression"] = "yes";
   plan.settings["enable-debug-command"] = "yes";
   return true;
 }
 
 void RunCompression(Stage& stage) {
+  constexpr std::array kModes = {"yes", "yes", "auto", "no"};
   // Without compression, a full store would rightly refuse writes.
   const bool changes_mode = stage.random.Percent(30) && !stage.plan.Has("full-nodes");
   for (; stage.phase == Stage::Phase::kFaults; stage.Think(300 * kMillisecond)) {
     Client client(stage, stage.AnySeat());
     client.timeout = 300 * kMillisecond;
     if (changes_mode && stage.random.Percent(10))
-      client.Call({"CONFIG", "SET", "compression", stage.random.Percent(50) ? "yes" : "no"});
+      client.Call({"CONFIG", "SET", "compression", kModes[stage.random.Below(kModes.size())]});
     client.Call({"DEBUG", "COMPRESSION", stage.random.Percent(90) ? "FORCE" : "AUTO"});
   }
   for (Seat seat = 1; seat <= stage.plan.nodes; ++seat) {

@@ -242,5 +242,103 @@ class Cluster(Compressing):
         self.assert_has_all(node)
 
 
+class Auto(Compressing):
+    """Nothing sets `compression` here."""
+
+    def start(self, *settings: str, view: str = "single") -> Deployment:
+        self.kinds = {}
+        return self.deploy("--profile", "cache", *settings, view=view, spare=1)
+
+    def write_slowly(self, fleet: Deployment, count: int, budget_bytes: int) -> None:
+        """A cache evicts when writes outrun the background."""
+        def has_followed(node: Server) -> bool:
+            return int(node.info("memory")["used_memory_dataset"]) < budget_bytes * 0.85
+
+        for first in range(0, count, 500):
+            self.assertTrue(self.write(fleet.master(), range(first, first + 500)))
+            wait_until(lambda: all(map(has_followed, fleet.servers)), 60, "the values are compressed")
+
+    def test_a_cache_compresses_only_once_it_is_short_of_memory(self) -> None:
+        fleet = self.start("--maxmemory", "16mb")
+        node = fleet.servers[0]
+        self.write(node, range(4000))
+        self.assert_has_all(node)
+        self.assertEqual((node.info("compression")["compression_mode"], figure(node, "keys")), ("auto", 0))
+        self.write_slowly(fleet, 14_000, 16 * MB)
+        for _ in range(2):
+            self.assert_has_all(node)
+            self.assertEqual(node.call("MGET", "doc:1", "absent", "doc:1", "doc:1"), [value(1), None, *[value(1)] * 2])
+        self.assertEqual(node.info("stats")["evicted_keys"], "0")
+        node.call("FLUSHALL")
+        self.eventually(lambda: figure(node, "dictionary_bytes"), 0)
+
+    def test_a_server_that_may_not_evict_or_is_told_no_does_not_compress(self) -> None:
+        for settings in ("--maxmemory-policy", "noeviction"), ("--compression", "no"):
+            node = self.start("--maxmemory", "4mb", *settings).servers[0]
+            self.write(node, range(5000))
+            self.assertEqual(node.info("compression"), {"compression_mode": "no"})
+            self.assertLess(node.call("DBSIZE") * len(value(0)), 4 * MB)
+
+    def test_data_that_does_not_shrink_keeps_its_room(self) -> None:
+        def keys_held(*settings: str) -> int:
+            node = self.start("--maxmemory", "8mb", *settings).servers[0]
+            for first in range(0, 60_000, 1000):
+                self.connect(node).call_all([("SET", f"blob:{each}", random.Random(each).randbytes(300))
+                                             for each in range(first, first + 1000)])
+            return int(node.call("DBSIZE"))
+
+        self.assertGreater(keys_held(), 0.99 * keys_held("--compression", "no"))
+
+    def test_a_restart_and_a_restore_keep_keys_that_fit_only_compressed(self) -> None:
+        fleet, target = self.start("--maxmemory", "32mb", "--save", "3600 1"), self.start("--maxmemory", "32mb")
+        self.write_slowly(fleet, 25_000, 32 * MB)
+        source = fleet.servers[0]
+        source.stop()
+        source.start().wait_ready()
+        for node, command in (source, "backup"), (target.servers[0], "restore"):
+            subprocess.run([sys.argv[2], "--address", f"127.0.0.1:{node.port}", command, source.directory + "/backup"],
+                           check=True, capture_output=True, stdin=subprocess.DEVNULL)
+        self.kinds = dict.fromkeys(range(25_000), 0)
+        self.assert_has_all(target.servers[0])
+
+    def test_a_tenant_sees_the_memory_and_a_right_guess_shrinks_no_more(self) -> None:
+        fleet = self.start("--maxmemory", "16mb", "--enable-debug-command", "yes")
+        node = fleet.servers[0]
+        node.call("ACL", "SETUSER", "tenant", "on", ">secret", "+@all", "~doc:own:*", "%W~doc:drop:*")
+        self.write_slowly(fleet, 10_000, 16 * MB)
+        client = self.connect(node)
+        client.call("AUTH", "tenant", "secret")
+        self.assertIn(b"used_memory:", client.call("INFO", "memory"))
+        client.call("MEMORY", "STATS")
+        node.call("DEBUG", "COMPRESSION", "FORCE")
+        wait_until(lambda: figure(node, "keys") == 10_000, 60, "all values are compressed")
+
+        def bytes_of(key: str, guess: bytes) -> int:
+            keys, before = figure(node, "keys"), figure(node, "compressed_bytes")
+            client.call("SET", key, guess)
+            wait_until(lambda: figure(node, "keys") > keys, 60, "it is compressed")
+            return figure(node, "compressed_bytes") - before
+
+        client.call("SET", "doc:drop:1", value(1))  # It stays plain.
+        self.assertGreater(bytes_of("doc:own:right", value(1)), 0.8 * bytes_of("doc:own:wrong", value(1, kind=1)))
+        self.assertEqual(figure(node, "keys"), 10_002)
+
+    @case.measures_memory
+    def test_a_crashed_node_returns_to_a_full_cache_that_evicts_next_to_nothing(self) -> None:
+        fleet = self.start("--maxmemory-process", "120mb", *ELECTING, view="one-redis")
+        self.write_slowly(fleet, 45_000, int(fleet.master().info("memory")["maxmemory_data"]))
+        self.assertTrue(self.write(fleet.master(), range(45_000, 90_000)))
+        keys, node = fleet.master().call("DBSIZE"), fleet.master()
+        node.kill()
+        fleet.master()
+        node.start()
+        wait_until(lambda: node.answers("PING") and figure(node, "keys") > keys / 2, 120, "it has the keys again")
+        wait_until(lambda: growing.is_at_rest(fleet.servers), 120, "it votes")
+        self.assertGreater(fleet.master().call("DBSIZE"), 0.85 * keys)
+        for each in fleet.servers:
+            self.assertLess(each.peak_rss_bytes(), 128 * MB)
+            self.assertNotIn("does not fit into memory", each.log())
+
+
 if __name__ == "__main__":
     case.main(programs=2)

@@ -21,9 +21,9 @@ TEST_CASE("control group: the lowest CPU limit of a group and its ancestors coun
   write("sys/fs/cgroup/pod/container/cpu.max", "max 100000\n");
   CHECK(!ControlGroupCoresMax(root));
   write("sys/fs/cgroup/pod/cpu.max", "350000 100000\n");
-  CHECK(ControlGroupCoresMax(root) == 3);
+  CHECK(ControlGroupCoresMax(root) == 3.5);
   write("sys/fs/cgroup/pod/container/cpu.max", "50000 100000\n");
-  CHECK(ControlGroupCoresMax(root) == 0);
+  CHECK(ControlGroupCoresMax(root) == 0.5);
 
   write("proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/docker/1\n");
   write("sys/fs/cgroup/cpu/other/cpu.max", "100000 100000\n");

@@ -3,11 +3,11 @@
 #include "server/partition/execution/memory/memory_wait.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/transaction_messages.h"
-#include "storage/keyspace/tiering/compressor.h"
 #include "tests/simulation/memory_store.h"
 #include "tests/simulation/simulated_disk.h"
 #include "tests/unit/fixed_budget.h"
 #include "tests/unit/partition/host_fixture.h"
+#include "tests/unit/storage/compressor_steps.h"
 
 namespace server::host_memory_test {
 namespace {
@@ -243,7 +243,7 @@ TEST_CASE("shortage: a compressing follower at its limit waits while holes are c
   Group group(3);
   Group::Member& follower = group.Find(false);
   storage::Compressor& compressor = storage::Compressor::Start(follower.host->keyspace());
-  while (compressor.Step()) continue;
+  storage::RunBackground(compressor);
   follower.budget.is_at_limit = follower.budget.closes_holes = true;
   group.Ask({"set", "key", std::string(300'000, 'x')});
   group.Run(5000);

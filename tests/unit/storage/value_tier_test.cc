@@ -165,12 +165,17 @@ TEST_CASE("value tier: a keyspace whose values leave memory equals one that keep
   KeyspaceDigest captured;
   size_t cold_keys = 0;
   Compressor* compressor = nullptr;
+  CompressionBatch batch;
   SUBCASE("plain") {}
   SUBCASE("compressed") { compressor = &Compressor::Start(*tiered.keyspace); }
   for (uint64_t step = 0; step < 6000; ++step) {
     if (compressor != nullptr) {
       compressor->SetTerms({.is_forced = step / 500 % 2 == 0, .now_ms = step, .idle_ms = 3});
-      for (uint64_t i = random() % 8; i > 0; --i) compressor->Step();
+      if (random() % 4 == 0) {  // Until then, the keys change while the batch waits.
+        batch.Run();
+        compressor->Install(batch);
+      }
+      for (uint64_t i = random() % 8; i > 0; --i) compressor->Step(batch);
     }
     const uint64_t seed = random();
     ChangeAKey(plain, seed);
@@ -197,7 +202,7 @@ TEST_CASE("value tier: a keyspace whose values leave memory equals one that keep
   CHECK(cold_keys > 500);
   if (compressor == nullptr) return;
   compressor->SetTerms({.expands = true});
-  while (compressor->Step()) continue;
+  while (compressor->Step(batch)) continue;
   Compressor::StopIfExpanded(*tiered.keyspace);
   CHECK(tiered.keyspace->compressor() == nullptr);  // So no sum has drifted.
   CHECK(Digest(*tiered.keyspace) == Digest(plain));

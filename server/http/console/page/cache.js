@@ -147,7 +147,7 @@ const prefixes = (rows) => rows.length === 0 ? empty('No keys', 'A prefix is the
 
 /** @param {CompressionReport} report */
 const compression = (report) => report.prefixes.length === 0 ? [empty('No keys', 'The gain of each prefix appears here.')] : [
-  h('p', 'lead', report.compression ? 'Values that are not in use are compressed.' : 'Compression is off. These sizes are estimates.'),
+  h('p', 'lead', report.compression ? 'Compression is on. Values that are still plain count with an estimate.' : 'Compression is off. These sizes are estimates.'),
   table(['Prefix', '>Plain', '>Compressed', '>Saved'], report.prefixes.map((row) => [
     prefixName(row.prefix), format.size(row['plain-bytes']), format.size(row['compressed-bytes']),
     format.percent(Math.max(1 - row['compressed-bytes'] / row['plain-bytes'], 0))]))];

@@ -14,6 +14,7 @@ bool CompressTowards(storage::Keyspace& keyspace, uint64_t bytes_max) {
   storage::Compressor* const compressor = keyspace.compressor();
   if (compressor == nullptr) return false;
   compressor->KeepUp();
+  if (compressor->yields()) return false;
   return compressor->ShrinkTo(bytes_max) == storage::Compressor::Shrinking::kUnderWay;
 }
 
