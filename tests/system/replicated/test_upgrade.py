@@ -111,6 +111,16 @@ class Upgrade(ThreeNodes):
     def test_one_redis(self) -> None:
         self.upgrade(self.enterContext(Deployment.with_sentinel(RELEASED, TIMEOUTS)), 1)
 
+    def test_a_cache_compresses_only_once_no_node_is_old(self) -> None:
+        fleet = self.enterContext(Deployment.with_sentinel(
+            RELEASED, [*TIMEOUTS, "--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"]))
+        self.connect(fleet.master()).call_all([("SET", number, "x" * 1000) for number in range(5000)])
+        for node in fleet.servers:
+            self.assertEqual([each.info("compression")["compression_mode"] for each in fleet.servers], ["no"] * 3)
+            replace(fleet, node, sys.argv[1])
+        for node in fleet.servers:
+            self.eventually(lambda: int(node.info("compression").get("compression_keys", 0)) > 0, True)
+
     def test_forwarding(self) -> None:
         cluster = self.enterContext(Deployment.partitioned(RELEASED, [*forwarding.FOR_TESTS, *TIMEOUTS]))
         self.upgrade(cluster, forwarding.PARTITIONS)

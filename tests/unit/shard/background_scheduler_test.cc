@@ -28,6 +28,7 @@ struct ScheduledShard {
       Start(task);
     for (const auto task : {kDigests, kCensus}) Start(task, kStepNs / 8);
     scheduler.SetPercent(kTiering, 1);
+    scheduler.SetPercent(kCompression, 1);
     scheduler.SetPercent(kEviction, 1);  // Together, the paced tasks then want 80 percent.
     scheduler.SetPercent(kDefrag, 25);
   }
