@@ -113,6 +113,7 @@ Compression::Conditions Compression::Measure() {
                   .replicas = CountPlacedReplicas(loop_.state())};
   for (const auto& host : hosts_.all()) {
     if (!HasSlots(*host)) continue;
+    node.own_keys += host->keyspace().size();
     node.resident += host->keyspace().memory_bytes();
     node.charged += host->keyspace().charged_bytes();
   }
@@ -145,7 +146,7 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
     terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
     if (has_begun_ && node.resident > node.budget / 4 * 3) terms.room = Room::kShort;
     // A follower cannot evict instead.
-    terms.lacks_cpu = serves && has_begun_ && spare_cpu_.is_exhausted();
+    terms.rests = serves && has_begun_ && (spare_cpu_.is_exhausted() || reads_.is_unread());
     // The queue holds the recent values, so it gives way later than the values of a sweep.
     plain_bytes = node.budget / 16 * 13;
   }
@@ -186,6 +187,11 @@ void Compression::SetTerms() {
                node.resident > node.budget / 4 * (has_begun_ ? 2 : 3);
   is_overfull_ = node.charged > node.charged_max;
   ChooseShare(/*is_optional=*/node.mode == CompressionMode::kAuto && !is_overfull_);
+  const ShardStats& stats = loop_.stats();
+  reads_.Update({.keys = node.own_keys,
+                 .evictions = stats.evicted_keys.total(),
+                 .reads = stats.keyspace_hits.total() + stats.keyspace_misses.total() +
+                          gauges_.hits_for_peers.total()});
   if (has_begun_) {
     spare_cpu_.Update({.now_ms = loop_.monotonic_ms(), .used_us = base::ReadProcessCpuMicros()},
                       loop_.settings().cpu_limit);
@@ -295,7 +301,8 @@ bool Compression::Step(uint64_t deadline_ns) {
 
 bool Compression::MayFillBatch() const {
   constexpr size_t kBatchesMax = 4;
-  return batches_ < kBatchesMax && (!has_begun_ || is_overfull_ || spare_cpu_.has_some());
+  if (batches_ == kBatchesMax) return false;
+  return !has_begun_ || is_overfull_ || (spare_cpu_.has_some() && !reads_.is_unread());
 }
 
 // Returns true if the replica may have more work.

@@ -12,6 +12,7 @@
 #include "server/partition/host/host_table.h"
 #include "server/shard/memory/node_memory.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/tiering/read_watch.h"
 #include "server/shard/tiering/spare_cpu.h"
 
 namespace storage {
@@ -56,6 +57,7 @@ class Compression {
     uint64_t budget = 0;  // For the node's keys. 0: no limit.
     uint64_t resident = 0;
     uint64_t charged = 0;
+    uint64_t own_keys = 0;     // Those of this shard.
     uint64_t charged_max = 0;  // A leader's eviction keeps it below this, if it may evict any key.
     uint64_t replicas = 1;     // Those that the node has or will get.
   };
@@ -86,6 +88,7 @@ class Compression {
   // A tick or a backlog has asked for batches. Otherwise each result would start one for the few
   // values that have come meanwhile.
   bool is_due_ = false;
+  ReadWatch reads_;
   SpareCpu spare_cpu_;
   SpareLoopTime spare_time_;
   acl::UsersPtr users_;  // Those of `realms_`.

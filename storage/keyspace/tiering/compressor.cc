@@ -159,7 +159,7 @@ void Compressor::OnPlain(int database, uint64_t hash, Item& item) {
   if (terms_.room == Room::kAmple) return;
   if (database == kLedgerDatabase || item.needs_load() || !Wants(item)) return;
   if (terms_.is_auto && dictionaries_.Skips(item)) return;
-  if (yields() && (terms_.lacks_cpu || OverflowBytes(terms_.spare_bytes) > waiting_bytes_max()))
+  if (yields() && (terms_.rests || OverflowBytes(terms_.spare_bytes) > waiting_bytes_max()))
     return PassOver(item);
   Enqueue({hash, database}, item, /*uses=*/1);
 }

@@ -34,7 +34,7 @@ class Compressor {
     // Commands leave the work to batches, and values stay plain while those are behind. So do the
     // values for which the work would not pay.
     bool is_auto = false;
-    bool lacks_cpu = false;                          // With is_auto: no batch will run soon.
+    bool rests = false;                              // With is_auto: no batch will run soon.
     bool is_loading = false;                         // See CompressingLoad.
     std::shared_ptr<const Realms> realms = nullptr;  // Null: all keys may share dictionaries.
     Room room = Room::kShort;

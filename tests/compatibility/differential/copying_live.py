@@ -160,7 +160,7 @@ class Live(Copying):
         self.assertEqual(contents([new]), before)
 
     def test_evictions_on_the_new_server_are_reported(self) -> None:
-        old, new = self.redis(), self.loomcache("--maxmemory 1mb --maxmemory-policy allkeys-lru")
+        old, new = self.redis(), self.loomcache("--maxmemory 1mb --maxmemory-policy allkeys-lru --compression no")
         run(old, *(f"SETRANGE key{n} 100000 x" for n in range(50)))
         self.assertIn("has evicted", self.copy(old, new).ends(1))
 

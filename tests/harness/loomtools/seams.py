@@ -46,6 +46,7 @@ EXCEPTIONS = {
     "server/transfer/redis/rdb_export": ("threads", "encodes keys in parallel"),
     "server/transfer/redis/rdb_keys": ("threads", "yields the CPU to the shards"),
     "storage/checkpoint/full_checkpoint": ("threads", "writes slices in parallel"),
+    "storage/keyspace/tiering/compressing_load": ("threads", "compresses values beside their loading"),
     "storage/checkpoint/read_ahead": ("threads", "reads rows beside their decoding"),
     "storage/disk/failpoints_on": ("threads", "a failpoint can sleep"),
 }

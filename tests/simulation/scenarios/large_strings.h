@@ -13,6 +13,7 @@ inline Plan UploadPlan(uint32_t partitions, const std::string& policy) {
             .partitions = partitions,
             .settings = {
                 {"maxmemory-policy", policy}, {"rdb-save", "no"}, {"election-timeout-ms", "1500"}}};
+  plan.settings["compression"] = "no";  // The pages are zeros, and would fill no cache.
   plan.hardware.container_bytes = 96 << 20;
   plan.hardware.program_bytes = 24 << 20;
   plan.limits = {.segment_bytes = 8 << 20};

@@ -3,6 +3,7 @@
 import operator
 import os
 import pathlib
+import random
 import re
 import subprocess
 import sys
@@ -313,7 +314,7 @@ class OneServer(fixture.Backups):
             self.succeeds(self.source, "backup", self.file)
 
     def test_evicted_keys_fail_the_restore(self) -> None:
-        fixture.fill(self.source, 100, bytes(100_000))
+        fixture.fill(self.source, 100, random.Random(1).randbytes(100_000))
         self.succeeds(self.source, "backup", self.file)
         self.target.call("CONFIG", "SET", "maxmemory", "4mb", "maxmemory-policy", "allkeys-lru")
         self.fails("evicted keys", self.target, "restore", self.file, "--no-memory-check")

@@ -196,10 +196,10 @@ def check_full_cache(binary: str) -> None:
     with started(binary, "--save", "", "--maxmemory", "2mb", "--maxmemory-policy", "allkeys-lru") as port:
         with Connection(port) as client:
             for i in range(300):
-                client.call("SET", i, "x" * 10_000)
+                client.call("SET", i, os.urandom(10_000))
             excesses = []
             for i in range(300, 500):
-                client.call("SET", i, "x" * 10_000)
+                client.call("SET", i, os.urandom(10_000))
                 client.call("BLPOP", "absent", 0.003)  # Lets ticks happen between the writes.
                 excesses.append(info(client)["current_eviction_exceeded_time"] != "0")
             assert int(info(client)["evicted_keys"]) > 200 and sum(excesses) < len(excesses) / 2, excesses

@@ -1,6 +1,7 @@
 """CACHE.REPORT, HOTKEYS and their metrics on real servers. Takes the program, then unittest's arguments."""
 
 import contextlib
+import random
 import signal
 import sys
 import unittest
@@ -40,7 +41,7 @@ class OneServer(unittest.TestCase):
                 wait_until(lambda: self.report("MISSES")["lookups"] == 0, 60, "the counts are reset")
             for key in range(300):
                 if self.call("GET", key) is None:
-                    self.call("SET", key, "x" * 1000)
+                    self.call("SET", key, random.Random(key).randbytes(1000))
         report = self.report("MISSES")
         curve = dict(zip(column(report, "curve", "size"), map(float, column(report, "curve", "miss-ratio"))))
         self.assertGreater(float(report["miss-ratio"]), 0.7)

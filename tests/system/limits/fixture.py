@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+import os
 import pathlib
 import signal
 import sys
@@ -33,6 +34,8 @@ def parser_of(description: str) -> argparse.ArgumentParser:
 
 def enter() -> None:
     own_network.enter()
+    # Most fillers would shrink to nothing, and leave a cache empty. `--settings` overrides this.
+    os.environ["LOOMCACHE_COMPRESSION"] = "no"
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # The control groups must be removed.
 
 

@@ -24,6 +24,7 @@ from values import Command
 ELEMENT_BYTES = 1000
 ARGUMENT_OVERHEAD_BYTES = 100  # See maxmemory_request in the manual.
 PAGE_BYTES = 8000
+PAGE = random.Random(1).randbytes(PAGE_BYTES // 3).ljust(PAGE_BYTES)  # It shrinks as text does.
 
 
 class PromisedNodes(Nodes):
@@ -48,7 +49,7 @@ class PromisedNodes(Nodes):
         self.fills += 1
         pages = [f"page{self.fills}:{number}" for number in range(8)]
         expiry = ("EX", 86400) if self.is_cache else ()
-        self.send([("SET", page, bytes(PAGE_BYTES), *expiry) for page in pages])
+        self.send([("SET", page, PAGE, *expiry) for page in pages])
         for first in range(0, self.bytes // PAGE_BYTES, 10):
             replies = self.send([("COPY", page, f"{{{page}}}{first + number}") for page in pages
                                  for number in range(10)])

@@ -26,6 +26,7 @@ loom_test(limits.making_room_odd 900 ${room} --half 1)
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
           many_commands take_across own_writes list_end zset_end long_heads long_fields)
 loom_test(limits.promises 900 ${promises} --limit-mb 256 --cases read too_large union pause huge)
+loom_test(limits.promises_compressed 900 ${promises} --limit-mb 256 --cases read crowd --settings --compression auto)
 loom_test(limits.promises_store 900 ${promises} --limit-mb 512 --profile store --cases deadlines)
 loom_test(limits.promises_forwarded 900 ${promises} --limit-mb 256 --profile store --partitions 1
           --cases read write crowd huge)

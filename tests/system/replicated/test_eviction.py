@@ -1,5 +1,6 @@
 """Eviction in a cluster: across partitions and threads, on followers, and beside the last release."""
 
+import random
 import sys
 import unittest
 from collections.abc import Sequence
@@ -14,7 +15,7 @@ from released import RELEASED
 
 MB = 1 << 20
 LIMIT = 8 * MB
-VALUE = b"x" * 2000
+VALUE = random.Random(1).randbytes(2000)  # It does not shrink.
 BATCH = 50
 CACHE = ("--appendonly", "no", "--save", "", "--maxmemory", str(LIMIT))
 

@@ -27,8 +27,9 @@ SECONDS = 4.0  # Of one run.
 VALUE_BYTES = 1000
 ZIPF: measure.Options = {"operation": "get", "zipf": 0.99, "write_percent": 10}
 NEW_KEYS: measure.Options = {"operation": "set", "keys": 1 << 40}
+ONLY_WRITES = "SET of new keys, never read"
 TEXT_LOADS = {"hot GET, pipelined": {"operation": "get", "hottest": 1000, "pipeline": 16},
-              "Zipf, 10 % writes": ZIPF, "SET of new keys": NEW_KEYS}
+              "Zipf, 10 % writes": ZIPF, "SET of new keys": NEW_KEYS, ONLY_WRITES: NEW_KEYS}
 NOISE_LOADS = {"SET of random bytes": NEW_KEYS | {"values": "random"}}
 SERIAL_LOADS = {"serial, Zipf": ZIPF, "serial, SET of new keys": NEW_KEYS}
 Record = tuple[str, bytes]  # A value with its kind.
@@ -182,6 +183,9 @@ def _cpu(options: argparse.Namespace, table: Table, shape: measure.Options,
         return
     with _full_caches(options, shape) as fleets:
         for name in filter(options.wants, loads):
+            if name == ONLY_WRITES:  # The cache turns over to this work.
+                measure.bench_client(fleets[ON].nodes(), requests=2 * shape["keys"], pipeline=16, **shape | loads[name])
+
             def run(_: str, fleet: Deployment) -> measure.Sample:
                 sample = measure.with_all_cpu(fleet, lambda: measure.bench_client(
                     fleet.nodes(), seconds=SECONDS * options.scale, seed=time.monotonic_ns(), **shape | loads[name]))

@@ -28,7 +28,7 @@ def _figures(performance: str) -> list[tuple[str, str, str, float]]:
         return number(tables[table][work]["without ÷ Valkey"])
 
     def compressed(values: str) -> float:
-        return number(tables["compressed-memory"][values]["whole process ÷ Valkey"])
+        return number(tables["compressed-memory"][values]["÷ Valkey"])
 
     def resident(column: str) -> float:
         row = tables["copies"]["resident memory ÷ data"]
@@ -38,10 +38,10 @@ def _figures(performance: str) -> list[tuple[str, str, str, float]]:
     copies, logged = "three copies; Valkey has two", "one server with its log; Valkey has none"
     cache = "a cache of three nodes"
     return [
-        ("memory", "mixed text, with `compression yes`", "one server", compressed("mixed")),
-        ("memory", "mixed text, with `compression yes`", copies, compressed("copies")),
+        ("memory", "mixed text, by default", "a full cache of one server", compressed("mixed")),
+        ("memory", "mixed text, by default", f"a full cache of {copies}", compressed("copies")),
         ("memory", "values of 1 kB, with `tiering followers`", copies, resident("`tiering followers`")),
-        ("memory", "values of 1 kB, by default", copies, resident("`tiering no`")),
+        ("memory", "values of 1 kB that do not shrink", copies, resident("`tiering no`")),
         ("CPU", "all of `redis-benchmark`", logged, cpu("one-server", "all of redis-benchmark")),
         ("CPU", "`SET` of 30 kB", logged, cpu("one-server", "SET of 30 kB, one server")),
         ("CPU", "`GET` at full load", cache, cpu("defaults", "GET of 100 bytes")),

@@ -10,7 +10,7 @@ from .results import Line, Result, number
 OURS, REDIS, VALKEY = SYSTEMS = ("LoomCache", "Redis 8.8", "Valkey 9.1")
 UNSPLIT, ONE_PARTITION, NO_URING = "--partitions auto", "--partitions 1", "--io-uring no"
 CPU = "CPU us/op"
-COMPRESSING = ("compression yes", "compression no", VALKEY)
+COMPRESSING = ("default", "compression no", VALKEY)
 
 
 def show(figure: float | str) -> str:
@@ -102,25 +102,42 @@ def grown(result: Result) -> Rows:
 
 
 def compressed_memory(result: Result) -> Rows:
-    return [["values", "mean bytes", *COMPRESSING, "÷ Valkey", "whole process ÷ Valkey"],
-            *([name, show(lines[VALKEY]["mean bytes"]), *(show(lines[each]["growth MB"]) for each in COMPRESSING),
-               *(ratio(lines[COMPRESSING[0]][size], lines[VALKEY][size]) for size in ("growth MB", "resident MB"))]
+    return [["values", "mean bytes", "keys", OURS, VALKEY, "÷ Valkey"],
+            *([name, show(lines[VALKEY]["mean bytes"]), show(lines[VALKEY]["keys"]),
+               *(show(lines[each]["resident MB"]) for each in (COMPRESSING[0], VALKEY)),
+               ratio(*(lines[each]["resident MB"] for each in (COMPRESSING[0], VALKEY)))]
               for name, lines in by_system(result, "values").items())]
 
 
 def compressed_cpu(result: Result) -> Rows:
-    return [["work", *COMPRESSING, "p99, yes ÷ no"],
+    def against_plain(lines: dict[str, Line], figure: str) -> str:
+        return ratio(*(lines[name][figure] for name in COMPRESSING[:2]))
+
+    return [["work", *COMPRESSING, "throughput ÷ no", "p99 ÷ no", "keys ÷ no", "misses %, default / no"],
             *([work, *(_with_range(lines[name]) for name in COMPRESSING),
-               ratio(*(lines[name]["p99 ms"] for name in COMPRESSING[:2]))]
+               *(against_plain(lines, figure) for figure in ("ops/s", "p99 ms", "keys")),
+               " / ".join(show(lines[name]["misses %"]) for name in COMPRESSING[:2])]
               for work, lines in by_system(result, "work").items())]
+
+
+def compressed_serial(result: Result) -> Rows:
+    return [["work", *COMPRESSING], *([work, *(show(lines[name]["serial us"]) for name in COMPRESSING)]
+                                      for work, lines in by_system(result, "serial work").items())]
+
+
+def compressed_restarts(result: Result) -> Rows:
+    return [["event", "keys", *COMPRESSING[:2], "÷ no", "evicted %"],
+            *([event, show(lines[COMPRESSING[0]]["keys"]), *(show(lines[name]["seconds"]) for name in COMPRESSING[:2]),
+               ratio(*(lines[name]["seconds"] for name in COMPRESSING[:2])), show(lines[COMPRESSING[0]]["evicted %"])]
+              for event, lines in by_system(result, "restart").items())]
 
 
 def compressed_misses(result: Result) -> Rows:
     systems = (*COMPRESSING[:2], REDIS, VALKEY)
-    return [["trace", *systems, "yes ÷ Redis"],
+    return [["trace", *systems, "with a database, ms: default / no / Valkey"],
             *([f"`{trace.split('.')[0]}`",
                *(f"{show(lines[name]['misses %'])} ({show(lines[name]['resident MB'])} MB)" for name in systems),
-               ratio(lines[systems[0]]["misses %"], lines[REDIS]["misses %"])]
+               " / ".join(show(lines[name]["with a database ms"]) for name in COMPRESSING)]
               for trace, lines in by_system(result, "trace").items())]
 
 
@@ -386,8 +403,10 @@ TABLES = {
     "threads": Table(threads, ["threads"], has_caption=False),
     "computing-script": Table(computing_script, ["threads"]),
     "memory": Table(memory, ["memory"]),
-    "compressed-memory": Table(compressed_memory, ["compression"], has_caption=False),
-    "compressed-cpu": Table(compressed_cpu, ["compression"]),
+    "compressed-memory": Table(compressed_memory, ["compressed-memory"]),
+    "compressed-cpu": Table(compressed_cpu, ["compressed-cpu"]),
+    "compressed-serial": Table(compressed_serial, ["compressed-serial"]),
+    "compressed-restarts": Table(compressed_restarts, ["compressed-restarts"]),
     "compressed-misses": Table(compressed_misses, ["compressed-misses"]),
     "large-value": Table(large_value, ["large-value"]),
     "tiering": Table(tiering, ["tiering"]),
