@@ -30,7 +30,7 @@ NEW_KEYS: measure.Options = {"operation": "set", "keys": 1 << 40}
 ONLY_WRITES = "SET of new keys, never read"
 TEXT_LOADS = {"hot GET, pipelined": {"operation": "get", "hottest": 1000, "pipeline": 16},
               "Zipf, 10 % writes": ZIPF, "SET of new keys": NEW_KEYS, ONLY_WRITES: NEW_KEYS}
-NOISE_LOADS = {"SET of random bytes": NEW_KEYS | {"values": "random"}}
+NOISE_LOADS = {"SET of random bytes": NEW_KEYS}
 SERIAL_LOADS = {"serial, Zipf": ZIPF, "serial, SET of new keys": NEW_KEYS}
 Record = tuple[str, bytes]  # A value with its kind.
 
@@ -257,9 +257,9 @@ def compression(options: argparse.Namespace, table: Table) -> None:
         _restarts(options, table, name, mixed)
     text = pathlib.Path(options.dir, "text")
     text.write_bytes(b"".join(kinds["JSON"]))
-    shape: measure.Options = {"text": text, "value_bytes": VALUE_BYTES, "keys": 4000 * options.container_mb}
-    _cpu(options, table, shape, TEXT_LOADS)
+    shape: measure.Options = {"value_bytes": VALUE_BYTES, "keys": 4000 * options.container_mb}
+    _cpu(options, table, shape | {"text": text}, TEXT_LOADS)
     _cpu(options, table, shape | {"values": "random"}, NOISE_LOADS)
-    _serial(options, table, shape)
+    _serial(options, table, shape | {"text": text})
     for path in options.trace:
         _misses(options, table, path, kinds["HTML"])

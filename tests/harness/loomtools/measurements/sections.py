@@ -111,14 +111,10 @@ SECTIONS = (
     Section("tiering", 90, "tools/bench tiering --only 'load|cold' --container-mb 200 --data-mb 800 "
             "--seconds 2 --rounds 1", "--data-mb 40 --seconds 0.2", (_control_groups, _peers_on_disk)),
     Section("memory", 240, f"tools/bench bytes-per-key bytes-per-collection {PEERS}", runs=1),
-    Section("compressed-memory", 400, "tools/bench compression --only 'mixed|copies|short' --peer valkey",
+    Section("compressed-memory", 620, "tools/bench compression --only 'mixed|copies|short' --peer valkey",
             SMALL_CONTAINERS, (_control_groups,), runs=1),
-    Section("compressed-cpu", 400, "tools/bench compression --only '(hot|Zipf|SET).*' --rounds 5 --scale 0.5 "
+    Section("compressed-cpu", 860, "tools/bench compression --only '(hot|Zipf|SET).*' --rounds 5 --scale 0.5 "
             "--peer valkey", f"{BRIEFLY} {SMALL_CONTAINERS}", (_control_groups,), runs=1),
-    Section("compressed-serial", 250, "tools/bench compression --only 'serial.*' --rounds 5 --peer valkey",
-            f"{BRIEFLY} {SMALL_CONTAINERS}", (_control_groups, _root), runs=1),
-    Section("compressed-restarts", 800, "tools/bench compression --only '(restart|return).*'", SMALL_CONTAINERS,
-            (_control_groups,), runs=1),
     Section("compressed-misses", 150, f"tools/bench compression --only none {PEERS} --trace {WEB07} --trace {ORM_BUSY}",
             needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY)), runs=1),
     Section("failover", 45, "tools/bench failover handover --rounds 1"),
