@@ -122,8 +122,8 @@ Compression::Conditions Compression::Measure() {
   return node;
 }
 
-// With `auto`, values stay plain while a quarter of the budget is free, and otherwise while half
-// is.
+// `auto` begins above three quarters of the budget, and ends below half. With `yes`, values wait
+// in the queue while half is free.
 void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
   using Room = storage::Compressor::Room;
   constexpr uint64_t kLeaderIdleMs = 10'000;
@@ -273,7 +273,7 @@ void Compression::KeepUp() {
   }
 }
 
-// With a deadline of 0, it only looks for work.
+// With a deadline of 0, it does one small piece of work. Returns true if more is left.
 bool Compression::Step(uint64_t deadline_ns) {
   if (!finished_.empty()) {
     if (deadline_ns == 0) return true;
