@@ -20,6 +20,7 @@
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
 #include "server/call/command_names.h"
+#include "server/call/protocol_version.h"
 #include "server/partition/execution/iteration_time.h"
 #include "server/platform/acl/users.h"
 #include "server/scripting/run.h"
@@ -106,5 +107,9 @@ struct ShardState {
   // Empty while the leader's address is unknown. `encrypted` selects its TLS port.
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const;
 };
+
+inline bool Speaks040(const ShardState& state) {
+  return state.clustered() && state.topology->protocol_version <= kProtocolOf040;
+}
 
 }  // namespace server

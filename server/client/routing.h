@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "server/api/shard_state.h"
-#include "server/call/protocol_version.h"
 #include "server/cluster/forwarding/forwarder.h"
 #include "server/commands/session/client_view.h"
 #include "server/partition/execution/caller.h"
@@ -80,10 +79,6 @@ inline void FillCaller(const ShardState& state, const Session& session, bool sta
     if (stale) session.tracking.client->reads_followers = true;
   }
   caller.rights = session.login.rights;
-}
-
-inline bool Speaks040(const ShardState& state) {
-  return state.clustered() && state.topology->protocol_version <= kProtocolOf040;
 }
 
 inline Caller CallerOf(const ShardState& state, const Session& session, bool stale) {

@@ -12,12 +12,15 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "storage/checkpoint/checkpoint_store.h"
 #include "storage/keyspace/keyspace.h"
+#include "storage/keyspace/value_codec.h"
 
 namespace storage {
 
+class RowExpander;
 class ValueBuilder;
 class ValueFile;
 struct TierPlan;
@@ -83,20 +86,24 @@ class Capture {
 
 // Fills an empty keyspace from a checkpoint, a slice at a time: several rows a call. The keys are
 // clean afterwards. Rows must come in stored order, each with its hash under the keyspace's seed.
-// References become cold items, whose files the keyspace's ValueTier must have.
+// References become cold items, whose files the keyspace's ValueTier must have. Compressed values
+// stay so if the keyspace has a compressor that would give them the same dictionary.
 class Loader {
  public:
-  explicit Loader(Keyspace& keyspace);
+  explicit Loader(Keyspace& keyspace, std::span<const StoredDictionary> dictionaries = {});
   ~Loader();
   Status Add(const CheckpointRow& row);
   size_t unfinished_bytes() const;  // The memory of the value whose last piece is still to come.
   void DropUnfinished();
 
  private:
+  Result<ItemPtr> DecodeCompressed(const CheckpointRow& row);
   Status AddPiece(const CheckpointRow& row);
   bool IsAfterLast(const CheckpointRow& row) const;
 
   Keyspace& keyspace_;
+  const std::unique_ptr<RowExpander> expander_;
+  std::unordered_map<uint64_t, std::weak_ptr<Dictionary>> adopted_;  // By StoredDictionary::id.
   int last_database_ = -1;
   uint64_t last_hash_ = 0;
   std::string last_key_;

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/types/element_buffer.h"
@@ -28,8 +29,10 @@ CaptureWalk::CaptureWalk(Keyspace& keyspace, bool everything, const TierPlan& pl
       adopts_(plan.adopts),
       places_small_(plan.places_small),
       places_bulky_(plan.places_bulky),
-      emptied_(plan.emptied) {
+      emptied_(plan.emptied),
+      dictionaries_(plan.dictionaries) {
   assert(state_.capture == nullptr);  // At most one at a time.
+  for (const StoredDictionary& each : dictionaries_) dictionary_ids_[each.content.get()] = each.id;
   BeginEpoch();
   std::vector<int> databases = state_.databases_in_use;
   databases.push_back(kLedgerDatabase);
@@ -88,6 +91,15 @@ bool CaptureWalk::Places(const Part& part, const Item& item) const {
          IsMovable(item, places_small_) && (places_bulky_ || !IsBulky(item));
 }
 
+// Returns false for a value that the row must hold in another form.
+bool CaptureWalk::EncodeIfCompressed(const Part& part, const Item& item, std::string& out) const {
+  if (!item.is_compressed() || item.is_placed() || Places(part, item)) return false;
+  const auto found = dictionary_ids_.find(&item.compressed().dictionary().content());
+  if (found == dictionary_ids_.end()) return false;
+  EncodeCompressedRow(item, found->second, out);
+  return true;
+}
+
 void CaptureWalk::BeforeSwap(int database, int other) {
   auto first = part_of_.extract(database);
   auto second = part_of_.extract(other);
@@ -103,10 +115,12 @@ void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
   const int database = StoredNumberOf(parts_[at].database);
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);
+  PreservedRows::Value value;
+  if (EncodeIfCompressed(parts_[at], item, value.encoded))
+    return preserved_.AddValue(database, hash, item.key(), std::move(value));
   const size_t bytes = item.full_bytes();
   if (bytes <= PreservedRows::kSmallItemBytes || item.is_placed())
     return preserved_.Add(database, hash, item);
-  PreservedRows::Value value;
   if (item.is_compressed()) {
     EncodeValueHead(item, value.encoded);
     value.compressed = item.compressed().Clone();
@@ -202,8 +216,10 @@ void CaptureWalk::Prefetch(const Table& table, const Table::SegmentRange& segmen
   for (Bucket& bucket : buckets) {
     Table::ForEachIn(&bucket, [&](const Table::SlotRef& ref) {
       const Item& item = *ref.item();
-      if (item.is_placed() || item.is_compressed()) return;
-      if (item.type() == Type::kString) {
+      if (item.is_placed()) return;
+      if (item.is_compressed()) {
+        prefetch(&item.compressed(), 4);
+      } else if (item.type() == Type::kString) {
         prefetch(item.string().data(), std::min<size_t>(item.string().size() / kLineBytes + 1, 16));
       } else {
         const auto word = reinterpret_cast<uintptr_t>(item.pointer());
@@ -283,6 +299,7 @@ void CaptureWalk::EmitItem(CaptureSlice& slice, const Wanted& wanted) {
   const bool is_small =
       item->is_placed() || item->is_compressed() || item->memory_bytes() < kLargeValueBytes;
   const auto encode = [&](std::string& out) {
+    if (EncodeIfCompressed(part(), *item, out)) return;
     if (Places(part(), *item)) out.push_back(kMovableMark);
     if (is_small) EncodeRow(*item, out);
   };

@@ -79,6 +79,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   bool SeesAll(const Part& part) const { return TakesAll(part) || adopts_ || !emptied_.empty(); }
   bool IsWanted(const Part& part, const Item& item) const;
   bool Places(const Part& part, const Item& item) const;
+  bool EncodeIfCompressed(const Part& part, const Item& item, std::string& out) const;
   Table& CurrentTable();
   static void Prefetch(const Table& table, const Table::SegmentRange& segment);
   void Collect(const Table& table, const Table::BucketRange& range);
@@ -94,13 +95,15 @@ class CaptureWalk : public Capture, public CaptureSink {
   Keyspace& keyspace_;
   KeyspaceState& state_;
   const bool everything_;
-  const bool places_;  // These five are from the TierPlan.
+  const bool places_;  // These six are from the TierPlan.
   const bool adopts_;
   const bool places_small_;
   const bool places_bulky_;
   const std::set<uint32_t> emptied_;
-  std::vector<Part> parts_;        // In stored order.
-  std::map<int, size_t> part_of_;  // By Part::now.
+  const StoredDictionaries dictionaries_;
+  std::map<const std::string*, uint64_t> dictionary_ids_;  // By Dictionary::content.
+  std::vector<Part> parts_;                                // In stored order.
+  std::map<int, size_t> part_of_;                          // By Part::now.
 
   // The walk resumes at `position_` of `part_`.
   size_t part_ = 0;

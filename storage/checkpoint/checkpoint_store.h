@@ -19,6 +19,7 @@
 #include "base/memory_budget.h"
 #include "raft/core/types.h"
 #include "storage/result.h"
+#include "storage/tier/stored_dictionary.h"
 #include "storage/wal/shared_log.h"
 
 namespace storage {
@@ -33,6 +34,7 @@ struct CheckpointInfo {
   std::vector<uint32_t> value_files = {};  // See TieredStore.
   // It has values that are unreadable or in blocks.
   bool has_newer_rows = false;
+  StoredDictionaries dictionaries = {};  // Those of its compressed rows, and perhaps more.
 };
 
 // A reader returns a larger value in pieces of at most this size. It may also cut one of this size.

@@ -17,6 +17,7 @@ constexpr uint64_t kInfoVersionOfReplica = 2;   // Written only with a master po
 constexpr uint64_t kInfoVersionWithChunks = 3;  // Written only while a value is stored as chunks.
 constexpr uint64_t kInfoVersionWithFiles = 4;   // Written only while there are value files.
 constexpr uint64_t kInfoVersionWithNewerRows = 5;
+constexpr uint64_t kInfoVersionWithDictionaries = 6;
 
 void PutBigEndian(std::string& out, uint64_t value) {
   for (int shift = 56; shift >= 0; shift -= 8) out.push_back(static_cast<char>(value >> shift));
@@ -26,6 +27,11 @@ uint64_t GetBigEndian(std::string_view bytes) {
   uint64_t value = 0;
   for (size_t i = 0; i < 8; ++i) value = value << 8 | static_cast<unsigned char>(bytes[i]);
   return value;
+}
+
+void PutText(std::string& out, std::string_view text) {
+  PutBigEndian(out, text.size());
+  out += text;
 }
 
 void PutPrefix(std::string& out, int stored_number) {
@@ -55,6 +61,13 @@ class Numbers {
     if (count > bytes_.size() / 8) ok_ = false;
     for (uint64_t i = 0; ok_ && i < count; ++i) list.push_back(Next());
     return list;
+  }
+
+  std::string_view NextText() {
+    const uint64_t size = Next();
+    if (size > bytes_.size()) ok_ = false;
+    if (!ok_) return {};
+    return std::exchange(bytes_, bytes_.substr(size)).substr(0, size);
   }
 
   std::string_view TakeRest() { return std::exchange(bytes_, {}); }
@@ -116,14 +129,16 @@ std::string ChunkListKey(std::string_view address) {
 
 // All numbers are u64, big-endian like those in the keys:
 //   version | term | index | voters, outgoing, learners (each: count, ids) | hash seed | keys |
-//   from version 4 on: value files (count, numbers) | from version 2 on: master position, as text |
-//   XXH3 of all before
+//   from version 4 on: value files (count, numbers) |
+//   in version 6: dictionaries (count, each: size and prefix, size and StoredDictionary::Encode) |
+//   from version 2 on: master position, as text | XXH3 of all before
 std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   std::string out;
   uint64_t version = info.master_position.empty() ? kInfoVersion : kInfoVersionOfReplica;
   if (has_chunks) version = kInfoVersionWithChunks;
   if (!info.value_files.empty()) version = kInfoVersionWithFiles;
   if (info.has_newer_rows) version = kInfoVersionWithNewerRows;
+  if (!info.dictionaries.empty()) version = kInfoVersionWithDictionaries;
   PutBigEndian(out, version);
   PutBigEndian(out, info.snapshot.last.term);
   PutBigEndian(out, info.snapshot.last.index);
@@ -137,6 +152,11 @@ std::string EncodeCheckpointInfo(const CheckpointInfo& info, bool has_chunks) {
   PutBigEndian(out, info.keys);
   if (version >= kInfoVersionWithFiles) PutBigEndian(out, info.value_files.size());
   for (const uint32_t file : info.value_files) PutBigEndian(out, file);
+  if (version >= kInfoVersionWithDictionaries) PutBigEndian(out, info.dictionaries.size());
+  for (const StoredDictionary& dictionary : info.dictionaries) {
+    PutText(out, dictionary.prefix);
+    PutText(out, dictionary.Encode());
+  }
   out += info.master_position;
   PutBigEndian(out, XXH3_64bits(out.data(), out.size()));
   return out;
@@ -151,7 +171,7 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   }
   Numbers numbers(body);
   const uint64_t version = numbers.Next();
-  if (version < kInfoVersion || version > kInfoVersionWithNewerRows) {
+  if (version < kInfoVersion || version > kInfoVersionWithDictionaries) {
     return std::unexpected(Error{Code::kInvalid, "checkpoint format version " +
                                                      std::to_string(version) +
                                                      " is not one that this program knows"});
@@ -164,10 +184,17 @@ Result<CheckpointInfo> DecodeCheckpointInfo(std::string_view bytes) {
   info.snapshot.configuration.learners = numbers.NextList();
   info.hash_seed = numbers.Next();
   info.keys = numbers.Next();
-  info.has_newer_rows = version == kInfoVersionWithNewerRows;
+  info.has_newer_rows = version >= kInfoVersionWithNewerRows;
   if (version >= kInfoVersionWithFiles) {
     for (const uint64_t file : numbers.NextList())
       info.value_files.push_back(static_cast<uint32_t>(file));
+  }
+  const uint64_t dictionaries = version >= kInfoVersionWithDictionaries ? numbers.Next() : 0;
+  while (info.dictionaries.size() < dictionaries) {
+    const std::string_view prefix = numbers.NextText();
+    std::optional<StoredDictionary> stored = StoredDictionary::Decode(prefix, numbers.NextText());
+    if (!stored) return corrupt;
+    info.dictionaries.push_back(std::move(*stored));
   }
   if (version >= kInfoVersionOfReplica) info.master_position = numbers.TakeRest();
   if (!numbers.AllTaken()) return corrupt;

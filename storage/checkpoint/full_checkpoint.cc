@@ -70,11 +70,11 @@ Status WriteAllSlices(Capture& capture, CheckpointWriter& writer,
 }
 
 // Some values may be in value files already; see SpillValues.
-Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, CheckpointStore& store,
+Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(const TierPlan& plan, CheckpointStore& store,
                                                        PartitionId partition) {
   constexpr CheckpointStore::Kind kKind = CheckpointStore::Kind::kFull;
   if (store.tiered() == nullptr) return store.NewWriter(partition, kKind);
-  auto writer = store.tiered()->NewWriter(partition, kKind, keyspace.tier().Plan({}));
+  auto writer = store.tiered()->NewWriter(partition, kKind, plan);
   if (!writer) return std::unexpected(writer.error());
   return std::move(*writer);
 }
@@ -84,13 +84,15 @@ Result<std::unique_ptr<CheckpointWriter>> NewWriterFor(Keyspace& keyspace, Check
 Status WriteFullCheckpoint(Keyspace& keyspace, CheckpointStore& store, PartitionId partition,
                            const CheckpointInfo& info, const std::atomic<bool>& cancelled,
                            base::BudgetRef memory) {
-  const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true);
-  const auto writer = NewWriterFor(keyspace, store, partition);
+  const TierPlan plan = store.tiered() != nullptr ? keyspace.tier().Plan({}) : TierPlan();
+  const std::unique_ptr<Capture> capture = Capture::Begin(keyspace, /*everything=*/true, &plan);
+  const auto writer = NewWriterFor(plan, store, partition);
   if (!writer) return std::unexpected(writer.error());
   if (Status status = WriteAllSlices(*capture, **writer, cancelled, memory); !status) return status;
   if (Status status = (*writer)->Finish(info); !status) return status;
   if (Status status = (*writer)->Ingest(); !status) return status;
   capture->Succeed();
+  keyspace.tier().set_stored_dictionary_bytes(BytesOf(plan.dictionaries));
   return {};
 }
 

@@ -1,8 +1,11 @@
 #include <cassert>
 #include <string>
+#include <utility>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/keyspace/key_hash.h"
+#include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_builder.h"
@@ -18,7 +21,15 @@ Status Corrupt(const char* what) {
 
 }  // namespace
 
-Loader::Loader(Keyspace& keyspace) : keyspace_(keyspace) { assert(keyspace.size() == 0); }
+Loader::Loader(Keyspace& keyspace, std::span<const StoredDictionary> dictionaries)
+    : keyspace_(keyspace), expander_(std::make_unique<RowExpander>(dictionaries)) {
+  assert(keyspace.size() == 0);
+  keyspace.tier().set_stored_dictionary_bytes(BytesOf(dictionaries));
+  if (keyspace.compressor() == nullptr) return;
+  for (const StoredDictionary& each : dictionaries)
+    adopted_[each.id] = keyspace.compressor()->Adopt(each);
+}
+
 Loader::~Loader() = default;
 
 size_t Loader::unfinished_bytes() const { return builder_ ? builder_->memory_bytes() : 0; }
@@ -34,7 +45,9 @@ Status Loader::Add(const CheckpointRow& row) {
     builder_ = std::make_unique<ValueBuilder>(keyspace_.hash_seed(), row.size);
     next_offset_ = 0;
   } else {
-    Result<ItemPtr> item = DecodeRow(row.key, row.value, keyspace_.hash_seed());
+    Result<ItemPtr> item = IsCompressedRow(row)
+                               ? DecodeCompressed(row)
+                               : DecodeRow(row.key, row.value, keyspace_.hash_seed());
     if (!item) return std::unexpected(item.error());
     if ((*item)->is_cold() && !(*item)->location().is_lost() &&
         !keyspace_.tier().files().contains((*item)->location().file))
@@ -45,6 +58,20 @@ Status Loader::Add(const CheckpointRow& row) {
   last_hash_ = row.hash;
   last_key_.assign(row.key);
   return row.continues ? AddPiece(row) : Status();
+}
+
+// It decodes the value once, because later loads assert that they succeed.
+Result<ItemPtr> Loader::DecodeCompressed(const CheckpointRow& row) {
+  const Result<RowExpander::Expanded> expanded = expander_->Expand(row.value);
+  if (!expanded) return std::unexpected(expanded.error());
+  Result<ItemPtr> item = DecodeValue(row.key, expanded->plain, keyspace_.hash_seed());
+  const auto found = adopted_.find(expanded->dictionary_id);
+  if (!item || found == adopted_.end() || row.database == kLedgerDatabase) return item;
+  const DictionaryPtr dictionary = found->second.lock();
+  if (!dictionary || !keyspace_.compressor()->WouldUse(*dictionary, **item)) return item;
+  CompressedPtr value =
+      dictionary->NewValue(expanded->frame, expanded->encoded_bytes, PlainBytesOf(**item));
+  return ItemPtr(ItemFactory::WithCompressed(item->release(), std::move(value)));
 }
 
 Status Loader::AddPiece(const CheckpointRow& row) {

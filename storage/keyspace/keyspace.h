@@ -283,7 +283,7 @@ class Database {
   void AccountCompression(const Item& item, bool adds);
   void SetQueued(Item& item, bool is_queued);
   void OfferToCompressor(uint64_t hash, Item& item);
-  void CompressValue(Item* item, uint64_t hash, CompressedPtr value);  // The item may move.
+  Item* CompressValue(Item* item, uint64_t hash, CompressedPtr value);  // The item may move.
   CompressedPtr ExpandValue(Item* item);
 
   KeyspaceState& state_;

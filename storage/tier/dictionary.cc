@@ -180,6 +180,20 @@ size_t Dictionary::memory_bytes() const {
          AllocatedSize(ZSTD_sizeof_DDict(for_expanding_));
 }
 
+FrameDecoder::FrameDecoder(std::string_view content)
+    : dictionary_(content.empty() ? nullptr
+                                  : ZSTD_createDDict_byReference(content.data(), content.size())) {}
+
+void FrameDecoder::Free::operator()(ZSTD_DDict_s* dictionary) const { ZSTD_freeDDict(dictionary); }
+
+bool FrameDecoder::AppendTo(std::string& out, std::string_view frame, size_t encoded_bytes) const {
+  const size_t before = out.size();
+  out.resize(before + encoded_bytes);
+  return ZSTD_decompress_usingDDict(ZstdContexts::OfThread().expanding, out.data() + before,
+                                    encoded_bytes, frame.data(), frame.size(),
+                                    dictionary_.get()) == encoded_bytes;
+}
+
 // Of 64 random bytes, about 57 differ. Text has fewer than 40, and base64 about 41.
 bool LooksRandom(std::string_view bytes) {
   constexpr size_t kRuns = 4;

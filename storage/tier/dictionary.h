@@ -33,6 +33,7 @@ class CompressedValue {
   void ExpandTo(char* out) const;                      // Writes encoded_bytes().
   void AppendTo(std::string& out) const;
   std::string_view Expanded() const;  // Valid until the thread next compresses or expands.
+  std::string_view frame() const { return {reinterpret_cast<const char*>(this + 1), frame_bytes_}; }
   std::unique_ptr<CompressedValue, Free> Clone() const;
   bool operator==(const CompressedValue& other) const {
     return dictionary_ == other.dictionary_ && frame() == other.frame();
@@ -40,8 +41,6 @@ class CompressedValue {
 
  private:
   friend class Dictionary;
-
-  std::string_view frame() const { return {reinterpret_cast<const char*>(this + 1), frame_bytes_}; }
 
   Dictionary* dictionary_;
   uint64_t frame_bytes_ : 20;
@@ -68,6 +67,7 @@ class Dictionary {
   CompressedPtr NewValue(std::string_view frame, size_t encoded_bytes, size_t plain_bytes);
   size_t CompressedBytesOf(std::string_view encoded) const;  // Before the allocator rounds it.
 
+  const std::string& content() const { return content_; }
   bool empty() const { return content_.empty(); }
   const FamilyType* family() const { return family_; }  // That of its values, or null.
   size_t memory_bytes() const;
@@ -90,6 +90,23 @@ class Dictionary {
   std::atomic<size_t> references_ = 1;  // All DictionaryPtrs together count as one.
   std::atomic<size_t> plain_bytes_ = 0;
   std::atomic<size_t> compressed_bytes_ = 0;
+};
+
+// Expands frames from disk or network. It views the content of their dictionary, and needs little
+// memory besides.
+class FrameDecoder {
+ public:
+  explicit FrameDecoder(std::string_view content);
+
+  // Returns false unless the frame holds exactly `encoded_bytes`.
+  bool AppendTo(std::string& out, std::string_view frame, size_t encoded_bytes) const;
+
+ private:
+  struct Free {
+    void operator()(ZSTD_DDict_s* dictionary) const;
+  };
+
+  const std::unique_ptr<ZSTD_DDict_s, Free> dictionary_;  // Null if it is empty or malformed.
 };
 
 // Whether the bytes are probably compressed or encrypted already. It reads only 64 of them.

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "storage/checkpoint/checkpoint_store.h"
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/keyspace/database_numbers.h"
 #include "tests/simulation/uncounted.h"
 
@@ -115,6 +116,8 @@ class MemoryStore final : public storage::CheckpointStore {
     storage::Status Finish(const storage::CheckpointInfo& info) override {
       if (auto status = store_.Check("finish"); !status) return status;
       image_.info = info;
+      for (storage::StoredDictionary& each : image_.info.dictionaries)  // A disk shares no memory.
+        each = *storage::StoredDictionary::Decode(each.prefix, each.Encode());
       return {};
     }
     storage::Status Ingest() override {
@@ -145,7 +148,10 @@ class MemoryStore final : public storage::CheckpointStore {
       if (auto status = store_.Check("read"); !status) return std::unexpected(status.error());
       if (next_ == image_.rows.end()) return std::optional<storage::CheckpointRow>();
       const auto& [key, value] = *next_;
-      const std::string_view piece = std::string_view(value).substr(offset_, kPieceBytes);
+      const size_t piece_bytes = value.starts_with(storage::kCompressedMark)
+                                     ? storage::kCheckpointPieceBytes
+                                     : kPieceBytes;
+      const std::string_view piece = std::string_view(value).substr(offset_, piece_bytes);
       const storage::CheckpointRow row{.hash = std::get<1>(key),
                                        .database = std::get<0>(key),
                                        .key = std::get<2>(key),

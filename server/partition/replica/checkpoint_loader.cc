@@ -18,13 +18,13 @@ namespace {
 class BoundedLoad {
  public:
   BoundedLoad(LoadedCheckpoint& out, const LoadTerms& terms, storage::CheckpointStore& store,
-              storage::PartitionId id)
+              storage::PartitionId id, const storage::StoredDictionaries& dictionaries)
       : out_(out),
         tier_(terms.is_tiered ? store.tiered() : nullptr),
         compression_(terms.compression.get()),
         id_(id),
         drops_keys_(terms.drops_keys),
-        loader_(std::make_unique<storage::Loader>(*out.keyspace)),
+        loader_(std::make_unique<storage::Loader>(*out.keyspace, dictionaries)),
         reservation_(terms.memory, base::MemoryUse::kReplica) {}
 
   storage::Status Add(const storage::CheckpointRow& row, double progress) {
@@ -143,9 +143,10 @@ LoadedCheckpoint CheckpointLoader::Read(storage::CheckpointStore& store, storage
   keyspace->set_access_clock(&now);
   for (const auto& [number, file] : files) keyspace->tier().AddFile(file);
   keyspace->set_master_position(info.master_position);
+  if (terms.compression) storage::Compressor::Start(*keyspace);
   LoadedCheckpoint loaded{.keyspace = std::move(keyspace), .snapshot = info.snapshot};
   terms.drops_keys = terms.drops_keys && info.master_position.empty();
-  BoundedLoad loader(loaded, terms, store, id);
+  BoundedLoad loader(loaded, terms, store, id, info.dictionaries);
   uint64_t keys = 0;
   while (true) {
     auto row = (*reader)->Next();

@@ -55,7 +55,8 @@ struct CheckpointSaver::Running {
   bool aborted = false;
   bool is_early = false;           // See IngestEarly.
   std::optional<Result> ingested;  // It is on disk, and waits for the commit.
-  bool has_declined = false;       // See storage::PlacingWriter.
+  bool has_declined = false;       // See storage::PlacingWriter, like the next.
+  size_t dictionary_bytes = 0;
   uint64_t started_ns = base::ReadAwakeNs();
 
   // The worker calls these.
@@ -102,9 +103,10 @@ bool CheckpointSaver::Start() {
   running_->info.keys = state_.keyspace().size();
   running_->info.master_position = state_.keyspace().master_position();
   running_->record_bytes = state_.keyspace().record_memory().to_encode;
-  running_->full = full_next_ || damaged_;
   storage::TierPlan plan =
-      state_.keyspace().tier().Plan(store_.tiered() != nullptr ? placing_ : Placing());
+      store_.tiered() != nullptr ? state_.keyspace().tier().Plan(placing_) : storage::TierPlan();
+  if (plan.wants_full) full_next_ = true;
+  running_->full = full_next_ || damaged_;
   running_->capture = storage::Capture::Begin(state_.keyspace(), running_->full, &plan);
   executor_.Run([run = running_, &store = store_, id = state_.id(),
                  plan = std::move(plan)] { run->status = run->Open(store, id, plan); },
@@ -235,7 +237,10 @@ void CheckpointSaver::FinishAndIngest() {
         if (run->status) run->status = run->writer->Finish(run->info);
         if (run->status) run->status = run->writer->Ingest();
         *placed = run->TakeRelocations();
-        run->has_declined = run->placing != nullptr && run->placing->has_declined();
+        if (run->placing != nullptr) {
+          run->has_declined = run->placing->has_declined();
+          run->dictionary_bytes = run->placing->dictionary_bytes();
+        }
         run->writer.reset();
       },
       [this, run = running_, placed] {
@@ -264,6 +269,7 @@ void CheckpointSaver::End(Result result) {
   if (result.outcome == Outcome::kDone) {
     if (has_placed) running_->capture->Succeed();
     if (running_->has_declined) state_.keyspace().tier().set_adopted(false);
+    state_.keyspace().tier().set_stored_dictionary_bytes(running_->dictionary_bytes);
     newest_ = result.last;
     abandoned_.reset();
     if (running_->full) full_next_ = damaged_ = false;

@@ -14,7 +14,8 @@ constexpr uint32_t kLongTag = UINT32_MAX;
 
 void AppendHeader(const storage::CheckpointRow& row, uint64_t size, std::string& out) {
   base::PutInteger(row.hash, out);
-  const int number = storage::StoredNumberOf(row.database);
+  const int number =
+      row.database == kDictionaryDatabase ? row.database : storage::StoredNumberOf(row.database);
   const bool wide = number > storage::kLowDatabases;
   base::PutInteger(wide ? kWideTag : static_cast<uint8_t>(number), out);
   base::PutInteger(static_cast<uint32_t>(row.key.size()), out);
@@ -58,10 +59,19 @@ storage::CheckpointRow RowOf(std::string_view whole) {
 
 }  // namespace
 
+storage::Result<std::optional<storage::CheckpointRow>> SnapshotRowCutter::NextRow() {
+  const storage::StoredDictionaries& dictionaries = reader_.info().dictionaries;
+  if (next_dictionary_ == dictionaries.size()) return reader_.Next();
+  const storage::StoredDictionary& next = dictionaries[next_dictionary_++];
+  dictionary_ = next.Encode();
+  return storage::CheckpointRow{
+      .database = kDictionaryDatabase, .key = next.prefix, .value = dictionary_};
+}
+
 storage::Status SnapshotRowCutter::Fill(std::string& out, size_t bytes_max) {
   while (out.size() < bytes_max && !done_) {
     if (key_.empty() && value_.empty()) {
-      const auto row = reader_.Next();
+      const auto row = NextRow();
       if (!row) return std::unexpected(row.error());
       done_ = !*row;
       if (done_) break;

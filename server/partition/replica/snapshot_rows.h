@@ -5,15 +5,21 @@
 //
 // The database is its stored number. One above 128 is written as 255, and as a u16 before the key.
 // A value size from 2^32 - 1 on is written as 2^32 - 1, and as a u64 directly before the key.
+//
+// The checkpoint's dictionaries come first, as rows of kDictionaryDatabase. The key is the prefix.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "storage/checkpoint/checkpoint_store.h"
 
 namespace server {
+
+inline constexpr int kDictionaryDatabase = UINT16_MAX;  // It is its own stored number.
 
 class SnapshotRowCutter {
  public:
@@ -25,7 +31,11 @@ class SnapshotRowCutter {
   size_t largest_value() const { return largest_value_; }  // So far.
 
  private:
+  storage::Result<std::optional<storage::CheckpointRow>> NextRow();
+
   storage::CheckpointReader& reader_;
+  size_t next_dictionary_ = 0;
+  std::string dictionary_;  // The last one, encoded.
   // The unsent parts of the current row. They point into the reader's memory.
   std::string_view key_;
   std::string_view value_;

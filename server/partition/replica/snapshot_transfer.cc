@@ -6,6 +6,7 @@
 
 #include "server/partition/execution/partition_state.h"
 #include "server/partition/replica/own_copies.h"
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/checkpoint/counted_reader.h"
 #include "storage/checkpoint/tiering/tiered_store.h"
 
@@ -50,12 +51,14 @@ void SnapshotSender::ReadOn() {
   executor_.Run(
       [reading = reading_, &store = store_, options = options_] {
         if (!reading->reader) {
-          auto reader = storage::NewCountedReader(store, options.partition);
+          auto reader = store.tiered() != nullptr && !options.expands
+                            ? store.tiered()->NewSnapshotReader(options.partition)
+                            : store.NewReader(options.partition);
           if (!reader) {
             reading->status = std::unexpected(reader.error());
             return;
           }
-          reading->reader = std::move(*reader);
+          reading->reader = storage::CountRows(std::move(*reader), options.partition);
           reading->rows.emplace(*reading->reader);
         }
         reading->status = reading->rows->Fill(reading->bytes, options.chunk_bytes);
@@ -126,8 +129,11 @@ struct SnapshotReceiver::Writing {
   SnapshotRowJoiner rows;
   storage::Status status;
   uint64_t keys = 0;
+  bool places = false;  // Value files take only plain values.
+  storage::StoredDictionaries dictionaries;
+  std::optional<storage::RowExpander> expander;
 
-  void Open(storage::CheckpointStore& store, storage::PartitionId partition, bool places) {
+  void Open(storage::CheckpointStore& store, storage::PartitionId partition) {
     auto opened = places && store.tiered() != nullptr
                       ? store.tiered()->NewSnapshotWriter(partition)
                       : store.NewWriter(partition, storage::CheckpointStore::Kind::kFull);
@@ -141,9 +147,22 @@ struct SnapshotReceiver::Writing {
   void Write(std::string_view bytes, const OwnCopies& copies) {
     if (!status) return;
     status = rows.Add(bytes, [&](const storage::CheckpointRow& row) {
-      if (row.database != storage::kLedgerDatabase && !row.continues) ++keys;
-      return copies.Put(row, *writer);
+      return row.database == kDictionaryDatabase ? AddDictionary(row) : Put(row, copies);
     });
+  }
+
+  storage::Status AddDictionary(const storage::CheckpointRow& row) {
+    auto dictionary = storage::StoredDictionary::Decode(row.key, row.value);
+    if (!dictionary || !row.is_whole()) return std::unexpected(storage::MalformedValue());
+    dictionaries.push_back(std::move(*dictionary));
+    return {};
+  }
+
+  storage::Status Put(storage::CheckpointRow row, const OwnCopies& copies) {
+    if (row.database != storage::kLedgerDatabase && !row.continues) ++keys;
+    if (!places) return copies.Put(row, *writer);
+    if (!expander) expander.emplace(std::exchange(dictionaries, {}));
+    return expander->MakePlain(row).and_then([&] { return copies.Put(row, *writer); });
   }
 
   void Finish(const raft::SnapshotInfo& snapshot, uint64_t hash_seed) {
@@ -152,7 +171,10 @@ struct SnapshotReceiver::Writing {
           storage::Error{storage::Code::kCorrupt, "a snapshot ends in the middle of a row"});
     }
     if (status) {
-      status = writer->Finish({.snapshot = snapshot, .hash_seed = hash_seed, .keys = keys});
+      status = writer->Finish({.snapshot = snapshot,
+                               .hash_seed = hash_seed,
+                               .keys = keys,
+                               .dictionaries = std::move(dictionaries)});
     }
     if (status) status = writer->Ingest();
   }
@@ -171,9 +193,10 @@ SnapshotReceiver::SnapshotReceiver(PartitionState& state, storage::CheckpointSto
       writing_(std::make_shared<Writing>()) {
   writing_->receiver = this;
   if (places_values || state.keyspace().tally().record_bytes != 0) writing_->tier = store.tiered();
-  executor_.Run([writing = writing_, &store, partition = state.id(),
-                 places_values] { writing->Open(store, partition, places_values); },
-                [] {});
+  writing_->places = places_values;
+  executor_.Run(
+      [writing = writing_, &store, partition = state.id()] { writing->Open(store, partition); },
+      [] {});
 }
 
 SnapshotReceiver::~SnapshotReceiver() {

@@ -28,6 +28,7 @@ class SnapshotSender {
     uint64_t transfer = 0;             // Greater than that of every earlier one in this term.
     uint64_t idle_timeout_ms = 10000;  // The transfer fails after this time without a reply.
     size_t chunk_bytes = 256 << 10;    // Approximate.
+    bool expands = false;              // Release 0.4.0 knows no compressed rows.
   };
   using Send = std::function<void(raft::NodeId to, raft::SnapshotChunk chunk)>;
   using Pace = std::function<bool(size_t bytes)>;  // Whether the bytes may be sent now.

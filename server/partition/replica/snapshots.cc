@@ -147,11 +147,13 @@ void Snapshots::SendTo(raft::NodeId follower) {
     pace = [this](size_t bytes) { return status_.owner().TakeMoveBytes(bytes); };
   }
   sender_ = std::make_unique<SnapshotSender>(
-      SnapshotSender::Options{.partition = state_.id(),
-                              .follower = follower,
-                              .term = state_.term(),
-                              .transfer = ++last_transfer_,
-                              .chunk_bytes = chunk_bytes_},
+      SnapshotSender::Options{
+          .partition = state_.id(),
+          .follower = follower,
+          .term = state_.term(),
+          .transfer = ++last_transfer_,
+          .chunk_bytes = chunk_bytes_,
+          .expands = status_.owner().ProtocolVersionOf(NodeOf(follower)) <= kProtocolOf040},
       *store_, executor_,
       [this](raft::NodeId to, raft::SnapshotChunk chunk) {
         transport_.Send(to, std::move(chunk));

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "server/call/protocol_version.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/memory/data_budget.h"
 #include "server/shard/shard.h"
@@ -49,8 +48,7 @@ uint64_t CountPlacedReplicas(const ShardState& state) {
 
 CompressionMode CompressionOf(const ShardState& state) {
   const CompressionMode mode = state.settings->compression_in_effect();
-  const bool has_040 = state.clustered() && state.topology->protocol_version <= kProtocolOf040;
-  return mode == CompressionMode::kAuto && has_040 ? CompressionMode::kNo : mode;
+  return mode == CompressionMode::kAuto && Speaks040(state) ? CompressionMode::kNo : mode;
 }
 
 bool Compresses(ShardLoop& loop) {
@@ -143,12 +141,11 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
   const auto available = static_cast<uint64_t>(loop_.settings().available_memory);
   uint64_t plain_bytes = (node.budget != 0 ? node.budget : available / 2) / 2;
   if (is_auto) {
+    plain_bytes = node.budget / 4 * 3;
     terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
-    if (has_begun_ && node.resident > node.budget / 4 * 3) terms.room = Room::kShort;
+    if (has_begun_ && node.resident > plain_bytes) terms.room = Room::kShort;
     // A follower cannot evict instead.
     terms.rests = serves && has_begun_ && (spare_cpu_.is_exhausted() || reads_.is_unread());
-    // The queue holds the recent values, so it gives way later than the values of a sweep.
-    plain_bytes = node.budget / 16 * 13;
   }
   if (is_auto && node.budget != 0) {
     terms.bytes_max = Excess(keyspace.charged_bytes() + node.charged_max, node.charged);

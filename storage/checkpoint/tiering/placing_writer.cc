@@ -276,6 +276,7 @@ Status PlacingWriter::Finish(const CheckpointInfo& info) {
   CheckpointInfo with_files = info;
   with_files.value_files = listed_;
   with_files.has_newer_rows = plan_.has_newer_rows;
+  Merge(with_files.dictionaries, plan_.dictionaries);
   return rows_->Finish(with_files);
 }
 

@@ -39,6 +39,7 @@ class PlacingWriter final : public CheckpointWriter {
   // fails.
   std::vector<Relocation> TakeRelocations() { return std::exchange(durable_, {}); }
   bool has_declined() const { return has_declined_; }  // The limit has kept a value in its row.
+  size_t dictionary_bytes() const { return BytesOf(plan_.dictionaries); }
 
  private:
   friend class TieredStore;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/checkpoint/tiering/placing_writer.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/tier/value_reads.h"
@@ -198,12 +199,25 @@ Result<std::unique_ptr<CheckpointWriter>> TieredStore::NewUnmarkedWriter(Partiti
 
 Result<std::unique_ptr<PlacingWriter>> TieredStore::NewWriter(PartitionId partition, Kind kind,
                                                               TierPlan plan) {
+  if (kind == Kind::kIncremental) {  // The rows that stay need their dictionaries.
+    Result<std::optional<CheckpointInfo>> base = rows_->Info(partition);
+    if (!base) return std::unexpected(base.error());
+    StoredDictionaries all = base->value_or(CheckpointInfo()).dictionaries;
+    Merge(all, plan.dictionaries);
+    plan.dictionaries = std::move(all);
+  }
   Result<std::unique_ptr<CheckpointWriter>> rows = rows_->NewWriter(partition, kind);
   if (!rows) return std::unexpected(rows.error());
   return std::make_unique<PlacingWriter>(*this, partition, std::move(*rows), std::move(plan));
 }
 
 Result<std::unique_ptr<CheckpointReader>> TieredStore::NewReader(PartitionId partition) {
+  Result<std::unique_ptr<CheckpointReader>> rows = NewSnapshotReader(partition);
+  if (!rows) return rows;
+  return ExpandRows(std::move(*rows));
+}
+
+Result<std::unique_ptr<CheckpointReader>> TieredStore::NewSnapshotReader(PartitionId partition) {
   ValueFiles files;
   Result<std::unique_ptr<CheckpointReader>> rows = NewReader(partition, files);
   if (!rows || files.empty()) return rows;

@@ -1,6 +1,6 @@
 // A checkpoint store whose rows may refer to values in value files (docs/internals/tiering.md). As
-// a CheckpointStore it takes and returns whole values, so snapshots and backups meet only
-// the references of lost values. Any thread may use it, but an event loop only the functions that
+// a CheckpointStore it takes and returns whole, plain values, so backups meet only the references
+// of lost values. Any thread may use it, but an event loop only the functions that
 // say so. The one exception is SpillValues within an entry, where blocking is the lesser evil.
 //
 // A checkpoint's info lists its files. A file is removed once no checkpoint lists it and nothing
@@ -49,6 +49,8 @@ class TieredStore final : public CheckpointStore {
   Result<std::unique_ptr<CheckpointWriter>> NewSnapshotWriter(PartitionId partition);
   // For the rows of a capture with this plan.
   Result<std::unique_ptr<PlacingWriter>> NewWriter(PartitionId partition, Kind kind, TierPlan plan);
+  // For a snapshot. Compressed rows stay so.
+  Result<std::unique_ptr<CheckpointReader>> NewSnapshotReader(PartitionId partition);
   // Returns the rows as they are stored, and the files that they refer to.
   Result<std::unique_ptr<CheckpointReader>> NewReader(PartitionId partition, ValueFiles& files);
   void RemoveUnusedFiles();

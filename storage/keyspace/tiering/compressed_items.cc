@@ -80,15 +80,16 @@ void Database::OfferToCompressor(uint64_t hash, Item& item) {
   state_.compressor->OnPlain(index_, hash, item);
 }
 
-void Database::CompressValue(Item* item, uint64_t hash, CompressedPtr value) {
+Item* Database::CompressValue(Item* item, uint64_t hash, CompressedPtr value) {
   const Table::SlotRef ref = table_.FindItem(hash, item);
   const bool expires = item->expires();
   AccountRemoved(*item);
   Item* after = ItemFactory::WithCompressed(item, std::move(value));
   AccountAdded(*after);
-  if (after == item) return;
+  if (after == item) return after;
   ref.Replace(after);
   OnMoved(hash, item, expires, after);
+  return after;
 }
 
 CompressedPtr Database::ExpandValue(Item* item) {

@@ -5,8 +5,8 @@
 #include <ranges>
 #include <utility>
 
-#include "storage/keyspace/allocation.h"
 #include "storage/keyspace/key_prefix.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
 
@@ -16,11 +16,6 @@ namespace {
 // A sweep visits all keys, so it begins once this much has stayed plain for each of them.
 constexpr size_t kUrgentSweepBytesPerKey = 4;
 constexpr size_t kSweepBytesPerKey = 16;
-
-size_t PlainBytesOf(const ItemHead& item) {
-  if (item.type() != Type::kString) return item.plain_value_bytes();
-  return AllocationBytes(item.value_size());
-}
 
 // Each of the three steps needs the result of the one before.
 void PrefetchAhead(const Keyspace& keyspace, const auto& entries, size_t next) {
@@ -55,6 +50,10 @@ void Compressor::SetTerms(const Terms& terms) {
   SetRoom(terms.room);
   if (terms_.is_loading) has_unswept_ = true;
   if (terms.realms != terms_.realms) WantSweep(Scope::kUnqueued);
+  if (awaits_room_ && keyspace_.charged_bytes() <= terms.bytes_max) {
+    awaits_room_ = false;
+    WantSweep(Scope::kUnqueued);
+  }
   if (terms_.is_auto && !terms.is_auto) {
     WantSweep(Scope::kUnqueued);
     starting_bytes_ = state_.item_bytes + state_.tally.cold_bytes;
@@ -100,6 +99,17 @@ void Compressor::Conclude() {
   CountDictionaries();
 }
 
+DictionaryPtr Compressor::Adopt(const StoredDictionary& stored) {
+  DictionaryPtr adopted = dictionaries_.Adopt(stored);
+  CountDictionaries();
+  return adopted;
+}
+
+bool Compressor::WouldUse(const Dictionary& dictionary, const ItemHead& item) {
+  return SurvivesCompression(item) && !MustStayPlain(item) &&
+         dictionaries_.For(item).get() == &dictionary;
+}
+
 void Compressor::OnTablesExchanged() { wanted_sweep_ = Scope::kAll; }
 
 // A restart would compress the value with the dictionary of its new name, perhaps far less well.
@@ -112,7 +122,9 @@ void Compressor::OnRenamed(int database, Item& compressed, std::string_view old_
 
 // A dictionary holds text from values, so it ends when all of them are flushed.
 void Compressor::OnCleared() {
-  if (keyspace_.size() == 0) dictionaries_.Forget();
+  if (keyspace_.size() != 0) return;
+  dictionaries_.Forget();
+  keyspace_.tier().OnFlushed();
 }
 
 Item* Compressor::Find(const Entry& entry) const {
@@ -350,7 +362,11 @@ void Compressor::Store(const Entry& entry, Item& item, CompressedPtr value) {
     if (shrinks_again) has_unswept_ = true;
     if (saved_bytes == 0 && !item.is_compressed() && !terms_.is_forced) return;
   }
-  keyspace_.database(entry.database).CompressValue(&item, entry.hash, std::move(value));
+  Database& database = keyspace_.database(entry.database);
+  Item* const after = database.CompressValue(&item, entry.hash, std::move(value));
+  // The next checkpoint writes it again, so that a restart need not compress it.
+  if (after->epoch() == 0 && !after->is_placed())
+    database.MarkDirty(database.table_.FindItem(entry.hash, after), entry.hash);
 }
 
 void Compressor::WantSweepForPassedOver(size_t bytes_per_key) {
@@ -402,18 +418,21 @@ void Compressor::Review(Entry entry, Sink sink) {
   sink(std::move(entry), *item);
 }
 
-// After a change of the realms, values grow to the size that a restart would give them. A follower
-// must not get ahead of its leader's evictions in that.
+// After a change of the realms, values may grow. A follower must not get ahead of its leader's
+// evictions in that.
 void Compressor::ReviewCompressed(Entry entry, Item& item, Sink sink) {
-  const bool may_grow = keyspace_.charged_bytes() <= terms_.bytes_max;
-  if (MustStayPlain(item)) {
-    if (!may_grow) return WantSweep(Scope::kUnqueued);
-    return Load(entry.database, item);
+  const bool must_expand = MustStayPlain(item);
+  const Dictionary* const present = must_expand ? nullptr : dictionaries_.For(item).get();
+  if (present == &item.compressed().dictionary()) return;
+  const bool grows = must_expand || present->empty();
+  if (grows && !must_expand && !terms_.realms) return;
+  if (grows && keyspace_.charged_bytes() > terms_.bytes_max) {
+    awaits_room_ = true;
+  } else if (must_expand) {
+    Load(entry.database, item);
+  } else {
+    sink(std::move(entry), item);
   }
-  const Dictionary& present = *dictionaries_.For(item);
-  if (&present == &item.compressed().dictionary() || (present.empty() && !terms_.realms)) return;
-  if (present.empty() && !may_grow) return WantSweep(Scope::kUnqueued);
-  sink(std::move(entry), item);
 }
 
 // Returns true if it has stopped only to bound the pause.

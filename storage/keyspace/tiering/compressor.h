@@ -75,6 +75,8 @@ class Compressor {
   void SetRoom(Room room);
   Dictionaries& dictionaries() { return dictionaries_; }
   void Conclude();  // Adopts the result of a training that has ended.
+  DictionaryPtr Adopt(const StoredDictionary& stored);  // See Dictionaries::Adopt.
+  bool WouldUse(const Dictionary& dictionary, const ItemHead& item);
   // Whether a cache evicts instead of waiting for compression.
   bool yields() const { return terms_.is_auto && terms_.now_ms >= insists_until_ms_; }
   // For keys that come from a backup or another server, and so must not outrun the batches. It
@@ -183,6 +185,7 @@ class Compressor {
   int pauses_ = 0;
   const std::shared_ptr<void> batch_token_ = std::make_shared<char>();
   std::vector<uint16_t> first_reads_;  // Parts of the hashes of keys. Newer ones overwrite them.
+  bool awaits_room_ = false;           // A sweep has left out values that would have grown.
   bool has_unswept_ = false;           // Plain values outside the queue, which may shrink.
   Scope wanted_sweep_ = Scope::kUnqueued;  // Never kPlain.
   Scope sweep_scope_ = Scope::kNone;

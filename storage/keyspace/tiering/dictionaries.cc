@@ -1,6 +1,7 @@
 #include "storage/keyspace/tiering/dictionaries.h"
 
 #include <algorithm>
+#include <cassert>
 #include <cmath>
 #include <ranges>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "storage/keyspace/allocation.h"
 #include "storage/keyspace/key_prefix.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/types/family_value.h"
 #include "storage/types/list.h"
 
 namespace storage {
@@ -19,6 +21,8 @@ constexpr size_t kLongBytes = 128;
 const FamilyType* FamilyOrNull(const ItemHead& item) {
   return item.type() == Type::kFamily ? &item.family_type() : nullptr;
 }
+
+bool IsUnused(const DictionaryPtr& dictionary) { return dictionary->values() == 0; }
 
 // See List::AppendBlock: a single block is decoded as a packed list, unless it is one long element.
 bool KeepsEncoding(const List& list) {
@@ -52,6 +56,11 @@ bool IsQuickToLoad(const ItemHead& item) {
   constexpr size_t kFewElements = 32;  // Clients read such a value whole, as a cached page.
   if (!item.changes_in_place() || item.value_bytes() <= kBytesMax) return true;
   return item.type() != Type::kFamily && item.value_size() <= kFewElements;
+}
+
+size_t PlainBytesOf(const ItemHead& item) {
+  if (item.type() != Type::kString) return item.plain_value_bytes();
+  return AllocationBytes(item.value_size());
 }
 
 size_t BytesSavedBy(const CompressedValue& value, const ItemHead& item) {
@@ -93,18 +102,23 @@ std::string_view Dictionaries::PrefixOf(const ItemHead& item) const {
   return item.key().substr(0, std::max(KeyPrefixOf(item.key()).size(), RealmOf(item).size()));
 }
 
-Dictionaries::Kind* Dictionaries::FindKind(std::string_view prefix, const ItemHead& item) {
+Dictionaries::Kind* Dictionaries::FindKind(std::string_view prefix, Type type,
+                                           const FamilyType* family) {
   const auto [begin, end] = by_prefix_.equal_range(prefix);
   for (const auto& [name, kind] : std::ranges::subrange(begin, end)) {
-    if (kind->type == item.type() && kind->dictionary->family() == FamilyOrNull(item)) return kind;
+    if (kind->type == type && kind->dictionary->family() == family) return kind;
   }
   return nullptr;
+}
+
+Dictionaries::Kind* Dictionaries::FindKind(std::string_view prefix, const ItemHead& item) {
+  return FindKind(prefix, item.type(), FamilyOrNull(item));
 }
 
 Dictionaries::Kind& Dictionaries::OthersLike(const ItemHead& item) {
   const std::string_view realm = RealmOf(item);
   Kind* const others = FindKind(realm, item);
-  return others != nullptr ? *others : AddKind(realm, item);
+  return others != nullptr ? *others : AddKind(realm, item.type(), FamilyOrNull(item));
 }
 
 Dictionaries::Kind& Dictionaries::OwnerOf(const ItemHead& item) {
@@ -112,9 +126,9 @@ Dictionaries::Kind& Dictionaries::OwnerOf(const ItemHead& item) {
   return own != nullptr && !own->dictionary->empty() ? *own : OthersLike(item);
 }
 
-Dictionaries::Kind& Dictionaries::AddKind(std::string_view prefix, const ItemHead& item) {
-  Kind& kind = kinds_.emplace_back(
-      Kind{std::string(prefix), item.type(), Dictionary::Make("", FamilyOrNull(item))});
+Dictionaries::Kind& Dictionaries::AddKind(std::string_view prefix, Type type,
+                                          const FamilyType* family) {
+  Kind& kind = kinds_.emplace_back(Kind{std::string(prefix), type, Dictionary::Make("", family)});
   by_prefix_.emplace(kind.prefix, &kind);
   return kind;
 }
@@ -131,7 +145,7 @@ void Dictionaries::CountPrefixOf(const ItemHead& item, size_t bytes) {
   sum += std::min(bytes, kPeriodBytesMin / 32);  // A few large values make no kind.
   if (sum >= kPeriodBytesMin) {
     prefix_bytes_.erase(hash);
-    AddKind(prefix, item).periods_left = 0;
+    AddKind(prefix, item.type(), FamilyOrNull(item)).periods_left = 0;
   }
   if (prefix_bytes_.size() <= kPrefixesMax) return;
   std::vector<size_t> sums;
@@ -261,12 +275,35 @@ bool Dictionaries::Conclude() {
   kind.is_trained = true;
   kind.pause_periods = training->better() ? 1 : std::min(2 * kind.pause_periods, kPausePeriodsMax);
   kind.periods_left = kind.pause_periods;
-  std::erase_if(kind.replaced, [](const DictionaryPtr& each) { return each->values() == 0; });
+  std::erase_if(kind.replaced, IsUnused);
   if (!training->better()) return false;
   kind.replaced.push_back(std::exchange(kind.dictionary, training->better()));
   kind.trial = {};
   SetFutile(kind, false);
   return true;
+}
+
+StoredDictionaries Dictionaries::InUse() const {
+  StoredDictionaries stored;
+  for (const Kind& kind : kinds_) {
+    if (IsUnused(kind.dictionary)) continue;
+    stored.push_back(
+        StoredDictionary::Of(kind.dictionary, kind.prefix, std::to_underlying(kind.type)));
+  }
+  return stored;
+}
+
+DictionaryPtr Dictionaries::Adopt(const StoredDictionary& stored) {
+  const auto type = static_cast<Type>(stored.type);
+  const FamilyType* const family =
+      type == Type::kFamily ? FindFamilyType(stored.family_name) : nullptr;
+  if (type > Type::kStream || (type == Type::kFamily && family == nullptr)) return nullptr;
+  Kind* kind = FindKind(stored.prefix, type, family);
+  if (kind == nullptr) kind = &AddKind(stored.prefix, type, family);
+  assert(IsUnused(kind->dictionary));
+  kind->dictionary = Dictionary::Make(*stored.content, family);
+  kind->is_trained = !kind->dictionary->empty();
+  return kind->dictionary;
 }
 
 void Dictionaries::Forget() {
@@ -295,7 +332,7 @@ void Dictionaries::DropUnused() {
   constexpr uint32_t kIdleSecondsMax = 60;
   if (keyspace_.size() == 0) prefix_bytes_ = {};
   for (Kind& kind : kinds_) {
-    std::erase_if(kind.replaced, [](const DictionaryPtr& each) { return each->values() == 0; });
+    std::erase_if(kind.replaced, IsUnused);
     ++kind.idle_seconds;
   }
   const size_t dropped = kinds_.remove_if([this](const Kind& kind) {

@@ -3,7 +3,7 @@
 // prefix for which no dictionary pays shares that of the others in its realm.
 //
 // At rest, all values of a kind share one dictionary, which was trained on a uniform sample of
-// them. A new replica or a restart draws a similar sample, and so needs about the same memory. A
+// them. A load of plain values draws a similar sample, and so needs about the same memory. A
 // dictionary for each period of writes would compress better, but a load goes in the order of
 // hashes and could not find those periods again. The data might then no longer fit.
 #pragma once
@@ -20,6 +20,7 @@
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/tiering/even_walk.h"
 #include "storage/keyspace/tiering/realms.h"
+#include "storage/tier/stored_dictionary.h"
 #include "storage/tier/training.h"
 
 namespace storage {
@@ -30,6 +31,7 @@ bool SurvivesCompression(const ItemHead& item);
 bool IsCompressible(const ItemHead& item);
 // False for a plain value of which a command may need a small part, and would load much more.
 bool IsQuickToLoad(const ItemHead& item);
+size_t PlainBytesOf(const ItemHead& item);  // See CompressedValue::plain_bytes.
 // The memory that a plain item would free with this value, or 0 if that is not worth the loads.
 size_t BytesSavedBy(const CompressedValue& value, const ItemHead& item);
 // What is compressed of a value that is not cold. The result views the item or `buffer`.
@@ -58,6 +60,10 @@ class Dictionaries {
   bool Conclude();                           // Returns true if a kind has a new dictionary.
   // Makes a training due for each kind that has changed notably. Returns is_learning().
   bool Hasten();
+
+  StoredDictionaries InUse() const;  // Without those that are being replaced.
+  // Gives it to its kind, which must have no values yet. Returns null if there is no such type.
+  DictionaryPtr Adopt(const StoredDictionary& stored);
 
   void Forget();      // New values use no present dictionary, and nothing that was sampled so far.
   void DropUnused();  // Those without a value. Call it about once a second.
@@ -94,10 +100,11 @@ class Dictionaries {
 
   std::string_view RealmOf(const ItemHead& item) const;
   std::string_view PrefixOf(const ItemHead& item) const;  // That of its own kind, if it gets one.
+  Kind* FindKind(std::string_view prefix, Type type, const FamilyType* family);
   Kind* FindKind(std::string_view prefix, const ItemHead& item);
   Kind& OthersLike(const ItemHead& item);
   Kind& OwnerOf(const ItemHead& item);  // The kind whose dictionary the item gets.
-  Kind& AddKind(std::string_view prefix, const ItemHead& item);
+  Kind& AddKind(std::string_view prefix, Type type, const FamilyType* family);
   void IndexKinds();
   bool IsSampled(const ItemHead& item);
   void CountPrefixOf(const ItemHead& item, size_t bytes);

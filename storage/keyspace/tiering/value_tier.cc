@@ -388,6 +388,12 @@ TierPlan ValueTier::Plan(const Placing& placing) {
   if (plan.places)
     plan.emptied = ChooseEmptied(ReadableFiles(), tally.unplaced_bytes() - tally.bulky_bytes,
                                  placing.room_bytes);
+  if (Compressor* const compressor = keyspace_.compressor())
+    plan.dictionaries = compressor->dictionaries().InUse();
+  const size_t kept_bytes_max =
+      was_flushed_ ? 0 : 2 * BytesOf(plan.dictionaries) + keyspace_.memory_bytes() / 1024;
+  plan.wants_full = stored_dictionary_bytes_ > kept_bytes_max;
+  was_flushed_ = false;
   return plan;
 }
 

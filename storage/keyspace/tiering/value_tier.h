@@ -20,6 +20,7 @@
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/value_codec.h"
 #include "storage/tier/garbage.h"
+#include "storage/tier/stored_dictionary.h"
 #include "storage/tier/value_reads.h"
 
 namespace storage {
@@ -59,6 +60,9 @@ struct TierPlan {
   bool places_bulky = true;         // See IsBulky.
   bool has_newer_rows = false;      // See CheckpointInfo.
   bool obeys_limit = false;         // See PlacingWriter.
+  // A value that stays in its row remains compressed if it has one of these.
+  StoredDictionaries dictionaries = {};
+  bool wants_full = false;  // Only a full checkpoint removes the dictionaries that are outdated.
 };
 
 // What the checkpoints of a replica are to do; see TierPlan.
@@ -148,6 +152,8 @@ class ValueTier {
   TierPlan Plan(const Placing& placing);
   bool has_adopted() const { return has_adopted_; }  // All clean, movable values have a location.
   void set_adopted(bool adopted) { has_adopted_ = adopted; }
+  void set_stored_dictionary_bytes(size_t bytes) { stored_dictionary_bytes_ = bytes; }
+  void OnFlushed() { was_flushed_ = true; }  // The stored dictionaries hold text of deleted values.
 
   struct Counts {
     uint64_t loads = 0;  // For commands.
@@ -179,6 +185,8 @@ class ValueTier {
   size_t sampled_database_ = 0;  // A position in Keyspace::databases_in_use.
   uint64_t sample_cursor_ = 0;
   bool has_adopted_ = false;
+  size_t stored_dictionary_bytes_ = 0;  // In the newest checkpoint.
+  bool was_flushed_ = false;            // Since the last plan.
   uint64_t failed_loads_ = 0;
   std::map<uint32_t, uint64_t> taken_failures_;  // By file.
   std::map<KeyName, std::shared_ptr<ValueRead>> suspects_;

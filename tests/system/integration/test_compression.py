@@ -3,6 +3,7 @@
 import functools
 import json
 import os
+import pathlib
 import random
 import shutil
 import subprocess
@@ -295,6 +296,9 @@ class Auto(Compressing):
         source = fleet.servers[0]
         source.stop()
         source.start().wait_ready()
+        files = pathlib.Path(source.directory, "checkpoints").glob("*.sst")
+        self.assertLess(sum(file.stat().st_size for file in files), 32 * MB)
+        self.assert_has_all(source)
         for node, command in (source, "backup"), (target.servers[0], "restore"):
             subprocess.run([sys.argv[2], "--address", f"127.0.0.1:{node.port}", command, source.directory + "/backup"],
                            check=True, capture_output=True, stdin=subprocess.DEVNULL)

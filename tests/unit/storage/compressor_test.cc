@@ -443,6 +443,21 @@ TEST_CASE_FIXTURE(CachedKeys, "compressor: values become plain once a user has p
   CHECK(keyspace.tally().compressed_keys == keyspace.size());
 }
 
+TEST_CASE_FIXTURE(CachedKeys, "compressor: a value that must grow waits for room without a sweep") {
+  WriteAll();
+  Idle();
+  Realms realms;
+  realms.Add("text:", Realms::Access::kPartial);
+  terms.realms = std::make_shared<const Realms>(realms);
+  terms.bytes_max = keyspace.charged_bytes() / 2;
+  Pass(1000);
+  for (size_t steps = 0; StepBackground(compressor); ++steps) REQUIRE(steps < 10 * kCount);
+  CHECK(keyspace.tally().compressed_keys == kCount);
+  terms.bytes_max = SIZE_MAX;
+  Idle();
+  CHECK(keyspace.tally().compressed_keys == 0);
+}
+
 TEST_CASE_FIXTURE(CompressedKeys, "compressor: a load makes room for a few late, large values") {
   constexpr size_t kBytes = 8 << 20;
   CompressingLoad bounded({.is_auto = true, .loaded_plain_bytes = kBytes});

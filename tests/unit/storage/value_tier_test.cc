@@ -77,7 +77,8 @@ struct Tiered {
     REQUIRE(reader);
     auto loaded = std::make_unique<Keyspace>((*reader)->info().hash_seed);
     for (const auto& [number, file] : files) loaded->tier().AddFile(file);
-    Loader loader(*loaded);
+    if (keyspace->compressor() != nullptr) Compressor::Start(*loaded);
+    Loader loader(*loaded, (*reader)->info().dictionaries);
     while (const std::optional<CheckpointRow> row = (*reader)->Next().value())
       REQUIRE(loader.Add(*row));
     return loaded;

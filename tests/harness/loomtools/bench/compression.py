@@ -154,7 +154,9 @@ def _restarts(options: argparse.Namespace, table: Table, name: str, records: Seq
             held = fleet.master().call("DBSIZE")
             seconds = _restart_seconds(fleet)
             time.sleep(IDLE_SECONDS)
+            files = pathlib.Path(fleet.master().directory, "checkpoints").glob("*.sst")
             table.line({"restart": name, "system": system, "keys": held, "seconds": seconds,
+                        "checkpoints MB": sum(file.stat().st_size for file in files) / 1e6,
                         "evicted %": 100 * (held - fleet.master().call("DBSIZE")) / held})
 
 

@@ -120,6 +120,21 @@ def compressed_cpu(result: Result) -> Rows:
               for work, lines in by_system(result, "work").items())]
 
 
+def compressed_serial(result: Result) -> Rows:
+    return [["work", *COMPRESSING],
+            *([work, *(show(lines[name]["serial us"]) for name in COMPRESSING)]
+              for work, lines in by_system(result, "serial work").items())]
+
+
+def compressed_restarts(result: Result) -> Rows:
+    systems = COMPRESSING[:2]
+    return [["", "keys", *systems, "÷ no", "checkpoints in MB, default / no"],
+            *([name, show(lines[systems[0]]["keys"]), *(show(lines[each]["seconds"]) for each in systems),
+               ratio(*(lines[each]["seconds"] for each in systems)),
+               " / ".join(show(lines[each]["checkpoints MB"]) for each in systems)]
+              for name, lines in by_system(result, "restart").items())]
+
+
 def compressed_misses(result: Result) -> Rows:
     systems = (*COMPRESSING[:2], REDIS, VALKEY)
     return [["trace", *systems, "with a database, ms: default / no / Valkey"],
@@ -393,6 +408,8 @@ TABLES = {
     "memory": Table(memory, ["memory"]),
     "compressed-memory": Table(compressed_memory, ["compressed-memory"]),
     "compressed-cpu": Table(compressed_cpu, ["compressed-cpu"]),
+    "compressed-serial": Table(compressed_serial, ["compressed-serial"]),
+    "compressed-restarts": Table(compressed_restarts, ["compressed-restarts"]),
     "compressed-misses": Table(compressed_misses, ["compressed-misses"]),
     "large-value": Table(large_value, ["large-value"]),
     "tiering": Table(tiering, ["tiering"]),
