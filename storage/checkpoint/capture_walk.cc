@@ -107,11 +107,15 @@ void CaptureWalk::BeforeSwap(int database, int other) {
   if (second) part_of_[parts_[second.mapped()].now = database] = second.mapped();
 }
 
-void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
+bool CaptureWalk::Awaits(int database_now, uint64_t hash, const Item& item) const {
   const auto found = part_of_.find(database_now);
   assert(found != part_of_.end());  // The item is older than the walk.
-  const size_t at = found->second;
-  if (IsPassed(at, hash) || !IsWanted(parts_[at], item)) return;
+  return !IsPassed(found->second, hash) && IsWanted(parts_[found->second], item);
+}
+
+void CaptureWalk::BeforeChange(int database_now, uint64_t hash, Item& item) {
+  if (!Awaits(database_now, hash, item)) return;
+  const size_t at = part_of_.at(database_now);
   const int database = StoredNumberOf(parts_[at].database);
   // The item has the current epoch from now on, so it is preserved only once.
   item.set_flag(Item::kPersisted, true);

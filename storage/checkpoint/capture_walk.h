@@ -36,6 +36,7 @@ class CaptureWalk : public Capture, public CaptureSink {
   void Apply(std::span<const Relocation> relocations) override;
   void Succeed() override;
 
+  bool Awaits(int database, uint64_t hash, const Item& item) const override;
   void BeforeChange(int database, uint64_t hash, Item& item) override;
   void OnClear(int database, const std::shared_ptr<Table>& table) override;
   void OnClearUndone(const Table& table) override;

@@ -6,6 +6,7 @@
 
 #include "storage/keyspace/key_hash.h"
 #include "storage/keyspace/tiering/compressor.h"
+#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
 
@@ -85,7 +86,9 @@ void Keyspace::Clear(int index) {
   database.foreign_ = {};
   database.AccountItems(0, database.item_bytes_);
   database.changes_ = {.deleted = true};
-  if (state_.compressor) state_.compressor->OnCleared();
+  if (size() != 0) return;
+  if (state_.compressor) state_.compressor->OnFlushed();
+  if (tier_) tier_->OnFlushed();
 }
 
 Database& Keyspace::FindOrCreate(int index) const {

@@ -47,6 +47,7 @@ class ChangeObserver {
 class CaptureSink {
  public:
   virtual ~CaptureSink() = default;
+  virtual bool Awaits(int database, uint64_t hash, const Item& item) const = 0;  // To read it.
   // The item is about to be changed or deleted, for the first time since the capture began.
   virtual void BeforeChange(int database, uint64_t hash, Item& item) = 0;
   // The database was cleared, and `table` has its items. The sink shares the table if it still has

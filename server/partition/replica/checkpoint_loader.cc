@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/checkpoint/capture.h"
+#include "storage/checkpoint/compressed_rows.h"
 #include "storage/checkpoint/counted_reader.h"
 #include "storage/checkpoint/read_ahead.h"
 #include "storage/checkpoint/tiering/spill.h"
@@ -32,7 +33,8 @@ class BoundedLoad {
     if (row.offset == 0) NoteLargeKey(out_.largest, row.database, row.key, size);
     if (!loader_) {
       const bool may_spill = tier_ != nullptr && size > storage::kResidentValueBytes;
-      if (row.offset == 0) out_.needed_bytes += row.key.size() + (may_spill ? 0 : size / gain_);
+      const uint64_t least = storage::IsCompressedRow(row) ? size : size / gain_;
+      if (row.offset == 0) out_.needed_bytes += row.key.size() + (may_spill ? 0 : least);
       return {};
     }
     if (is_dropping_ && row.offset != 0) return {};

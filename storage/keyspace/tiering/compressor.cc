@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "storage/keyspace/key_prefix.h"
-#include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/undo_log.h"
 #include "storage/keyspace/value_pins.h"
 
@@ -112,7 +111,7 @@ bool Compressor::WouldUse(const Dictionary& dictionary, const ItemHead& item) {
 
 void Compressor::OnTablesExchanged() { wanted_sweep_ = Scope::kAll; }
 
-// A restart would compress the value with the dictionary of its new name, perhaps far less well.
+// A replica may compress the value with the dictionary of its new name, perhaps far less well.
 void Compressor::OnRenamed(int database, Item& compressed, std::string_view old_key) {
   const std::string_view key = compressed.key();
   if (KeyPrefixOf(old_key) != KeyPrefixOf(key) ||
@@ -121,11 +120,7 @@ void Compressor::OnRenamed(int database, Item& compressed, std::string_view old_
 }
 
 // A dictionary holds text from values, so it ends when all of them are flushed.
-void Compressor::OnCleared() {
-  if (keyspace_.size() != 0) return;
-  dictionaries_.Forget();
-  keyspace_.tier().OnFlushed();
-}
+void Compressor::OnFlushed() { dictionaries_.Forget(); }
 
 Item* Compressor::Find(const Entry& entry) const {
   const Table& table = keyspace_.database(entry.database).table_;
@@ -365,7 +360,8 @@ void Compressor::Store(const Entry& entry, Item& item, CompressedPtr value) {
   Database& database = keyspace_.database(entry.database);
   Item* const after = database.CompressValue(&item, entry.hash, std::move(value));
   // The next checkpoint writes it again, so that a restart need not compress it.
-  if (after->epoch() == 0 && !after->is_placed())
+  if (after->epoch() != 0 || after->is_placed()) return;
+  if (state_.capture == nullptr || !state_.capture->Awaits(entry.database, entry.hash, *after))
     database.MarkDirty(database.table_.FindItem(entry.hash, after), entry.hash);
 }
 

@@ -112,7 +112,7 @@ class Compressor {
   void OnPlain(int database, uint64_t hash, Item& item);  // It is new or changed, and not queued.
   void OnTablesExchanged();                               // The queue no longer finds its items.
   void OnRenamed(int database, Item& compressed, std::string_view old_key);
-  void OnCleared();                           // One of its databases.
+  void OnFlushed();                           // All of its databases.
   void Load(int database, Item& compressed);  // The item does not move.
 
  private:

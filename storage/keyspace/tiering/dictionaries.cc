@@ -286,9 +286,12 @@ bool Dictionaries::Conclude() {
 StoredDictionaries Dictionaries::InUse() const {
   StoredDictionaries stored;
   for (const Kind& kind : kinds_) {
-    if (IsUnused(kind.dictionary)) continue;
-    stored.push_back(
-        StoredDictionary::Of(kind.dictionary, kind.prefix, std::to_underlying(kind.type)));
+    if (IsUnused(kind.dictionary) && std::ranges::all_of(kind.replaced, IsUnused)) continue;
+    const uint8_t type = std::to_underlying(kind.type);
+    for (const DictionaryPtr& each : kind.replaced) {
+      if (!IsUnused(each)) stored.push_back(StoredDictionary::Of(each, kind.prefix, type));
+    }
+    stored.push_back(StoredDictionary::Of(kind.dictionary, kind.prefix, type));
   }
   return stored;
 }

@@ -61,7 +61,7 @@ class Dictionaries {
   // Makes a training due for each kind that has changed notably. Returns is_learning().
   bool Hasten();
 
-  StoredDictionaries InUse() const;  // Without those that are being replaced.
+  StoredDictionaries InUse() const;
   // Gives it to its kind, which must have no values yet. Returns null if there is no such type.
   DictionaryPtr Adopt(const StoredDictionary& stored);
 

@@ -104,6 +104,15 @@ TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a backup's reader meets only plai
   CHECK(Load(*reader, /*compresses=*/true)->tally().compressed_keys == 0);
 }
 
+TEST_CASE_FIXTURE(SavedKeys, "compressed rows: compressing makes a running capture keep no copy") {
+  Write(0);
+  Save();
+  const auto capture = Capture::Begin(keyspace, /*everything=*/true);
+  Compress();
+  CHECK(keyspace.tally().compressed_keys == kCount);
+  CHECK(capture->preserved_bytes() == 0);
+}
+
 TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a row outlasts its dictionary in memory") {
   Write(0);
   Compress();
@@ -111,6 +120,8 @@ TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a row outlasts its dictionary in 
   ItemHead& first = *keyspace.database(0).Find(keyspace.Hash("text:0"));
   REQUIRE(keyspace.tier().Load(0, first, kGrantedLoad, Urgency::kCommand));
   compressor.dictionaries().Forget();
+  keyspace.tier().set_stored_dictionary_bytes(0);  // The next checkpoint is incremental.
+  Write(1, /*first=*/1);
   Save();
   CHECK(Restart(/*compresses=*/false).compressed_keys == 0);
 }
