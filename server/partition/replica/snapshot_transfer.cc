@@ -160,9 +160,11 @@ struct SnapshotReceiver::Writing {
 
   storage::Status Put(storage::CheckpointRow row, const OwnCopies& copies) {
     if (row.database != storage::kLedgerDatabase && !row.continues) ++keys;
-    if (!places) return copies.Put(row, *writer);
-    if (!expander) expander.emplace(std::exchange(dictionaries, {}));
-    return expander->MakePlain(row).and_then([&] { return copies.Put(row, *writer); });
+    if (places) {
+      if (!expander) expander.emplace(std::exchange(dictionaries, {}));
+      if (storage::Status plain = expander->MakePlain(row); !plain) return plain;
+    }
+    return copies.Put(row, *writer);
   }
 
   void Finish(const raft::SnapshotInfo& snapshot, uint64_t hash_seed) {
