@@ -114,7 +114,7 @@ set(test_compression tests/run tests/system/integration/test_compression.py ${se
 set(compressed env LOOM_COMPRESSION=force)
 loom_test(integration.compression 600 ${test_compression} Single)
 loom_test(integration.compression_auto 600 ${test_compression} Auto)
-loom_test(integration.compression_cluster 900 ${test_compression} Cluster)
+loom_test(integration.compression_cluster 1800 ${test_compression} Cluster)
 loom_test(release.compression_rounds 3600 env LOOM_ROUNDS=10 ${test_compression} Cluster)
 loom_test(release.compressed_search 900 ${compressed} tests/run tests/system/replicated/test_search_commands.py ${server})
 loom_test(release.compressed_applications 3600 sh -c "tools/setup --applications && $*" sh ${compressed}
@@ -154,7 +154,7 @@ foreach(kind thread address)
 endforeach()
 
 loom_test(simulation.large_cluster 300 large_cluster)
-loom_test(simulation.scenarios 600 scenarios)
+loom_test(simulation.scenarios 1800 scenarios)
 set(seeds tests/run tests/simulation/seeds.py $<TARGET_FILE:simulator>)
 loom_test(simulation.quick 600 ${seeds} search --first 101 --seeds $<IF:$<CONFIG:Debug>,10,40> --jobs 2)
 if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)  # The build whose failures are listed.

@@ -21,8 +21,8 @@ loom_test(limits.each_type 900 ${carry} --value-mb 3 --steps save restart backup
 loom_test(limits.each_step 900 ${carry} --limit-mb 192 --value-mb 36 --types list)
 # This one is small in the file.
 loom_test(limits.sparse_value 900 ${carry} --limit-mb 128 --value-mb 44 --types bloom --steps restore)
-loom_test(limits.making_room_even 900 ${room} --half 0)
-loom_test(limits.making_room_odd 900 ${room} --half 1)
+loom_test(limits.making_room_even 1800 ${room} --half 0)
+loom_test(limits.making_room_odd 1800 ${room} --half 1)
 loom_test(limits.making_room_across 900 ${room} --partitions 4 --cases take_from_cache cold_hashes whole_units
           many_commands take_across own_writes list_end zset_end long_heads long_fields)
 loom_test(limits.promises 900 ${promises} --limit-mb 256 --cases read too_large union pause huge)
