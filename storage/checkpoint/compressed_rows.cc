@@ -1,6 +1,8 @@
 #include "storage/checkpoint/compressed_rows.h"
 
-#include <optional>
+#include <xxhash.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "base/little_endian.h"
@@ -10,6 +12,10 @@
 
 namespace storage {
 namespace {
+
+uint32_t RowChecksum(std::string_view bytes) {
+  return static_cast<uint32_t>(XXH3_64bits(bytes.data(), bytes.size()));
+}
 
 class ExpandingReader final : public CheckpointReader {
  public:
@@ -41,41 +47,58 @@ class ExpandingReader final : public CheckpointReader {
 
 }  // namespace
 
-// mark u8 | dictionary's id u64 | size of the payload varint | head | zstd frame of the payload
+// mark u8 | dictionary's id u64 | varints: size of the payload, memory of the plain value | head |
+// zstd frame of the payload | low half of the XXH3 of all before u32
 void EncodeCompressedRow(const Item& item, uint64_t dictionary_id, std::string& out) {
+  const size_t begin = out.size();
   out.push_back(kCompressedMark);
   base::PutInteger(dictionary_id, out);
   AppendVarint(out, item.compressed().encoded_bytes());
+  AppendVarint(out, item.compressed().plain_bytes());
   EncodeValueHead(item, out);
   out += item.compressed().frame();
+  base::PutInteger(RowChecksum(std::string_view(out).substr(begin)), out);
+}
+
+std::optional<CompressedRow> CompressedRow::Decode(std::string_view row) {
+  if (row.size() < 1 + sizeof(uint64_t) + sizeof(uint32_t)) return std::nullopt;
+  row.remove_suffix(sizeof(uint32_t));
+  if (base::GetInteger<uint32_t>(row.data() + row.size()) != RowChecksum(row)) return std::nullopt;
+  const auto id = base::GetInteger<uint64_t>(row.data() + 1);
+  row.remove_prefix(1 + sizeof(uint64_t));
+  const uint64_t encoded_bytes = TakeVarint(row).value_or(UINT64_MAX);
+  const uint64_t plain_bytes = TakeVarint(row).value_or(UINT64_MAX);
+  std::string_view frame = row;
+  if (std::max(encoded_bytes, plain_bytes) > CompressedValue::kPlainBytesMax ||
+      !TakeValuePrefix(frame))
+    return std::nullopt;
+  row.remove_suffix(frame.size());
+  return CompressedRow{id, encoded_bytes, plain_bytes, row, frame};
 }
 
 RowExpander::RowExpander(std::span<const StoredDictionary> dictionaries) {
   for (const StoredDictionary& each : dictionaries) known_.emplace(each.id, Known{each.content});
 }
 
-Result<RowExpander::Expanded> RowExpander::Expand(std::string_view row) {
-  if (row.size() < 1 + sizeof(uint64_t)) return std::unexpected(MalformedValue());
-  const auto found = known_.find(base::GetInteger<uint64_t>(row.data() + 1));
+Result<std::string_view> RowExpander::Expand(std::string_view row) {
+  const std::optional<CompressedRow> parts = CompressedRow::Decode(row);
+  if (!parts) return std::unexpected(MalformedValue());
+  const auto found = known_.find(parts->dictionary_id);
   if (found == known_.end())
     return std::unexpected(Error{Code::kCorrupt, "checkpoint row: its dictionary is not listed"});
-  row.remove_prefix(1 + sizeof(uint64_t));
-  const std::optional<uint64_t> size = TakeVarint(row);
-  std::string_view frame = row;
-  if (!size || *size > CompressedValue::kPlainBytesMax || !TakeValuePrefix(frame))
-    return std::unexpected(MalformedValue());
   Known& dictionary = found->second;
   if (!dictionary.decoder) dictionary.decoder = std::make_unique<FrameDecoder>(*dictionary.content);
-  plain_ = row.substr(0, row.size() - frame.size());
-  if (!dictionary.decoder->AppendTo(plain_, frame, *size)) return std::unexpected(MalformedValue());
-  return Expanded{plain_, found->first, frame, *size};
+  plain_ = parts->head;
+  if (!dictionary.decoder->AppendTo(plain_, parts->frame, parts->encoded_bytes))
+    return std::unexpected(MalformedValue());
+  return std::string_view(plain_);
 }
 
 Status RowExpander::MakePlain(CheckpointRow& row) {
   if (!IsCompressedRow(row)) return {};
-  const Result<Expanded> expanded = Expand(row.value);
+  const Result<std::string_view> expanded = Expand(row.value);
   if (!expanded) return std::unexpected(expanded.error());
-  row.value = expanded->plain;
+  row.value = *expanded;
   row.size = row.value.size();
   return {};
 }

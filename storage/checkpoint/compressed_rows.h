@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,18 +24,23 @@ inline bool IsCompressedRow(const CheckpointRow& row) {
 
 void EncodeCompressedRow(const Item& item, uint64_t dictionary_id, std::string& out);
 
+struct CompressedRow {
+  uint64_t dictionary_id = 0;
+  size_t encoded_bytes = 0;  // See CompressedValue, also for the next.
+  size_t plain_bytes = 0;
+  std::string_view head = {};  // A valid result of EncodeValueHead.
+  std::string_view frame = {};
+
+  // It verifies the row's checksum, so the frame is one that a server has made.
+  static std::optional<CompressedRow> Decode(std::string_view row);
+};
+
 class RowExpander {
  public:
-  struct Expanded {
-    std::string_view plain;  // As from EncodeValue. It is valid until the next call.
-    uint64_t dictionary_id = 0;
-    std::string_view frame;
-    size_t encoded_bytes = 0;
-  };
-
   explicit RowExpander(std::span<const StoredDictionary> dictionaries);
 
-  Result<Expanded> Expand(std::string_view row);
+  // The result is as from EncodeValue, and valid until the next call.
+  Result<std::string_view> Expand(std::string_view row);
   Status MakePlain(CheckpointRow& row);  // It leaves other rows as they are.
 
  private:

@@ -10,6 +10,7 @@
 #include "storage/keyspace/tiering/value_tier.h"
 #include "storage/keyspace/value_builder.h"
 #include "storage/keyspace/value_codec.h"
+#include "storage/keyspace/value_parser.h"
 
 namespace storage {
 namespace {
@@ -17,6 +18,22 @@ namespace {
 Status Corrupt(const char* what) {
   return std::unexpected(
       Error{.code = Code::kCorrupt, .what = std::string("checkpoint row: ") + what});
+}
+
+// Returns null if the dictionary is not for such values.
+ItemPtr NewCompressedItem(std::string_view key, CompressedRow row, Dictionary& dictionary) {
+  const ValuePrefix prefix = *TakeValuePrefix(row.head);
+  if (prefix.type == Type::kStream || key.size() > UINT32_MAX ||
+      (prefix.type == Type::kFamily) != (dictionary.family() != nullptr))
+    return nullptr;
+  Item* item =
+      prefix.type == Type::kString
+          ? ItemFactory::NewString(key, "", prefix.expire_at_ms)
+          : ItemFactory::WithExpiry(ItemFactory::NewCollection(key, prefix.type, /*hash_seed=*/0),
+                                    prefix.expire_at_ms);
+  if (!prefix.note.empty()) item = ItemFactory::WithNote(item, prefix.note);
+  return ItemPtr(ItemFactory::WithCompressed(
+      item, dictionary.NewValue(row.frame, row.encoded_bytes, row.plain_bytes)));
 }
 
 }  // namespace
@@ -60,18 +77,17 @@ Status Loader::Add(const CheckpointRow& row) {
   return row.continues ? AddPiece(row) : Status();
 }
 
-// It decodes the value once, because later loads assert that they succeed.
 Result<ItemPtr> Loader::DecodeCompressed(const CheckpointRow& row) {
-  const Result<RowExpander::Expanded> expanded = expander_->Expand(row.value);
-  if (!expanded) return std::unexpected(expanded.error());
-  Result<ItemPtr> item = DecodeValue(row.key, expanded->plain, keyspace_.hash_seed());
-  const auto found = adopted_.find(expanded->dictionary_id);
-  if (!item || found == adopted_.end() || row.database == kLedgerDatabase) return item;
-  const DictionaryPtr dictionary = found->second.lock();
-  if (!dictionary || !keyspace_.compressor()->WouldUse(*dictionary, **item)) return item;
-  CompressedPtr value =
-      dictionary->NewValue(expanded->frame, expanded->encoded_bytes, PlainBytesOf(**item));
-  return ItemPtr(ItemFactory::WithCompressed(item->release(), std::move(value)));
+  const std::optional<CompressedRow> parts = CompressedRow::Decode(row.value);
+  const auto found = parts ? adopted_.find(parts->dictionary_id) : adopted_.end();
+  const DictionaryPtr dictionary = found != adopted_.end() ? found->second.lock() : nullptr;
+  if (dictionary && row.database != kLedgerDatabase) {
+    ItemPtr item = NewCompressedItem(row.key, *parts, *dictionary);
+    if (item && keyspace_.compressor()->WouldUse(*dictionary, *item)) return item;
+  }
+  const Result<std::string_view> plain = expander_->Expand(row.value);
+  if (!plain) return std::unexpected(plain.error());
+  return DecodeValue(row.key, *plain, keyspace_.hash_seed());
 }
 
 Status Loader::AddPiece(const CheckpointRow& row) {

@@ -23,7 +23,10 @@ Item* ItemFactory::WithCompressed(Item* item, CompressedPtr value) {
   FreeValue(item);
   item->is_compressed_ = true;
   // Eviction weighs many items, and would otherwise miss the CPU's cache twice for each.
-  if (item->type_ == Type::kString) item->set_external(nullptr, value->memory_bytes());
+  if (item->type_ == Type::kString) {
+    item->set_external(nullptr, value->memory_bytes());
+    item->value_size_ = static_cast<uint32_t>(value->encoded_bytes());
+  }
   item->Store(item->pointer_offset(), value.release());
   return item;
 }

@@ -19,6 +19,7 @@ void CompressingLoad::CatchUp(Keyspace& keyspace, double progress) {
   Compressor& compressor = Compressor::Start(keyspace);
   if (!compressor.terms_.is_loading) {
     compressor.SetTerms(terms_);
+    if (keyspace.size() == 0) compressor.wanted_sweep_ = Compressor::Scope::kNone;
     worked_bytes_at_sweep_ = 0;
   }
   const auto exceeds = [&](double share) {

@@ -154,31 +154,24 @@ TEST_CASE_FIXTURE(SavedKeys, "compressed rows: the info has its dictionaries bes
                            &StoredDictionary::id));
 }
 
-TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a changed row is refused, or can be used") {
+TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a damaged row is refused") {
   std::mt19937_64 random(tests::Seed(1));
   Write(0);
   Compress();
   Save();
   const auto reader = store->NewSnapshotReader(0).value();
-  size_t refused = 0;
   for (int round = 0; round < 300; ++round) {
     CheckpointRow row = *reader->Next().value();
     REQUIRE(IsCompressedRow(row));
     std::string changed(row.value);
-    changed[1 + random() % (changed.size() - 1)] = static_cast<char>(random());
-    if (round % 4 == 0) changed.resize(1 + random() % changed.size());
+    changed[1 + random() % (changed.size() - 1)] ^= 1;
+    if (round % 4 == 0) changed.resize(1 + random() % (changed.size() - 1));
     row.value = changed;
     Keyspace loaded(7);
     Compressor::Start(loaded);
-    if (const Status added = Loader(loaded, reader->info().dictionaries).Add(row); !added) {
-      CHECK(added.error().code == Code::kCorrupt);
-      ++refused;
-      continue;
-    }
-    ItemHead& item = *loaded.database(0).Find(loaded.Hash(row.key));
-    CHECK(loaded.tier().Load(0, item, kGrantedLoad, Urgency::kCommand));
+    CHECK(!Loader(loaded, reader->info().dictionaries).Add(row));
+    CHECK(!RowExpander(reader->info().dictionaries).MakePlain(row));
   }
-  CHECK(refused > 100);
 }
 
 }  // namespace
