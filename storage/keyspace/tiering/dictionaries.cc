@@ -315,9 +315,10 @@ void Dictionaries::Forget() {
   walk_.reset();
   for (Kind& kind : kinds_) {
     SetFutile(kind, false);
+    forgotten_.append_range(std::exchange(kind.replaced, {}));
     if (kind.dictionary->empty()) continue;
-    kind.replaced.push_back(kind.dictionary);
-    kind = {kind.prefix, kind.type, Dictionary::Make("", kind.dictionary->family()), kind.replaced};
+    forgotten_.push_back(kind.dictionary);
+    kind = {kind.prefix, kind.type, Dictionary::Make("", kind.dictionary->family())};
   }
   IndexKinds();
 }
@@ -334,6 +335,7 @@ void Dictionaries::IndexKinds() {
 void Dictionaries::DropUnused() {
   constexpr uint32_t kIdleSecondsMax = 60;
   if (keyspace_.size() == 0) prefix_bytes_ = {};
+  std::erase_if(forgotten_, IsUnused);
   for (Kind& kind : kinds_) {
     std::erase_if(kind.replaced, IsUnused);
     ++kind.idle_seconds;
@@ -355,6 +357,7 @@ void Dictionaries::ForEach(
     visit(kind.prefix, *kind.dictionary);
     for (const DictionaryPtr& each : kind.replaced) visit(kind.prefix, *each);
   }
+  for (const DictionaryPtr& each : forgotten_) visit("", *each);
 }
 
 size_t Dictionaries::memory_bytes() const {

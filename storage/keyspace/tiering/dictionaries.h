@@ -61,7 +61,7 @@ class Dictionaries {
   // Makes a training due for each kind that has changed notably. Returns is_learning().
   bool Hasten();
 
-  StoredDictionaries InUse() const;
+  StoredDictionaries InUse() const;  // Without those that were forgotten.
   // Gives it to its kind, which must have no values yet. Returns null if there is no such type.
   DictionaryPtr Adopt(const StoredDictionary& stored);
 
@@ -116,6 +116,7 @@ class Dictionaries {
   const Keyspace& keyspace_;
   const Realms* realms_ = nullptr;
   std::list<Kind> kinds_;
+  std::vector<DictionaryPtr> forgotten_;  // They last while flushed values await their release.
   std::unordered_multimap<std::string_view, Kind*> by_prefix_;
   size_t futile_kinds_ = 0;
   uint64_t futile_values_ = 0;

@@ -120,6 +120,7 @@ TEST_CASE_FIXTURE(SavedKeys, "compressed rows: a row outlasts its dictionary in 
   ItemHead& first = *keyspace.database(0).Find(keyspace.Hash("text:0"));
   REQUIRE(keyspace.tier().Load(0, first, kGrantedLoad, Urgency::kCommand));
   compressor.dictionaries().Forget();
+  REQUIRE(compressor.dictionaries().InUse().empty());
   keyspace.tier().set_stored_dictionary_bytes(0);  // The next checkpoint is incremental.
   Write(1, /*first=*/1);
   Save();
@@ -135,11 +136,14 @@ TEST_CASE_FIXTURE(SavedKeys,
     CHECK(Restart().compressed_keys > kCount * 9 / 10);
     CHECK(BytesOf(Info().dictionaries) <= 4 * BytesOf(compressor.dictionaries().InUse()));
   }
+  const StoredDictionaries flushed = Info().dictionaries;
   keyspace.ClearAll();
   Write(8);
   Compress();
   Save();
-  CHECK(Info().dictionaries.size() == compressor.dictionaries().InUse().size());
+  for (const StoredDictionary& each : Info().dictionaries)
+    CHECK(
+        (each.content->empty() || !std::ranges::contains(flushed, each.id, &StoredDictionary::id)));
 }
 
 TEST_CASE_FIXTURE(SavedKeys, "compressed rows: the info has its dictionaries beside a position") {
