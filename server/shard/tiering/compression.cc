@@ -74,6 +74,22 @@ bool Compression::HasPlainPeer(const PartitionHost& host) const {
          });
 }
 
+// A follower must compress as much as its leader has, because it cannot evict instead.
+bool Compression::HasSlowFollower(PartitionHost& host) {
+  if (!host.partition().serving()) {
+    lags_.erase(host.id());
+    return false;
+  }
+  const raft::Core& core = host.core();
+  LagWatch::Sample sample{loop_.monotonic_ms(), core.last().index, core.last().index};
+  for (const raft::Progress& follower : core.followers()) {
+    if (core.IsActive(follower.id)) sample.slowest = std::min(sample.slowest, follower.match);
+  }
+  LagWatch& lag = lags_[host.id()];
+  lag.Update(sample);
+  return lag.has_lag();
+}
+
 // The plain charge evicts most of a full cache. A new node may yet learn the shared settings.
 void Compression::WatchPeers() {
   constexpr uint64_t kLastingMs = 5000;
@@ -144,8 +160,9 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
     plain_bytes = node.budget / 4 * 3;
     terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
     if (has_begun_ && node.resident > plain_bytes) terms.room = Room::kShort;
-    // A follower cannot evict instead.
-    terms.rests = serves && has_begun_ && (spare_cpu_.is_exhausted() || reads_.is_unread());
+    const bool has_slow_follower = HasSlowFollower(host);
+    terms.rests = serves && has_begun_ &&
+                  (spare_cpu_.is_exhausted() || reads_.is_unread() || has_slow_follower);
   }
   if (is_auto && node.budget != 0) {
     terms.bytes_max = Excess(keyspace.charged_bytes() + node.charged_max, node.charged);
@@ -164,7 +181,10 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
                static_cast<int64_t>(keyspace.tally().queued_bytes) + room / std::max(sharers, 1L));
   terms.spare_bytes = static_cast<size_t>(std::max<int64_t>(spare_bytes, 0));
   keyspace.set_charges_plain(node.mode == CompressionMode::kNo || has_plain_peer_);
-  storage::Compressor::Start(keyspace).SetTerms(terms);
+  storage::Compressor& compressor = storage::Compressor::Start(keyspace);
+  compressor.SetTerms(terms);
+  // A single server that replays its log must not evict what has fitted before.
+  if (is_auto && !serves && !loop_.state().clustered() && keyspace.size() != 0) compressor.Insist();
   storage::Compressor::StopIfExpanded(keyspace);
   is_used_ = true;
 }
@@ -306,7 +326,7 @@ bool Compression::MayFillBatch() const {
 bool Compression::FillBatch(PartitionHost& host, uint64_t deadline_ns) {
   constexpr int kStepsMax = 1024;
   storage::Compressor* const compressor = host.keyspace().compressor();
-  if (compressor == nullptr) return false;
+  if (compressor == nullptr || (compressor->terms().rests && !is_overfull_)) return false;
   storage::CompressionBatch batch;
   bool has_work = compressor->Step(batch);
   for (int steps = 1; has_work && steps < kStepsMax && !batch.is_full(); ++steps) {

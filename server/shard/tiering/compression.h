@@ -12,6 +12,7 @@
 #include "server/partition/host/host_table.h"
 #include "server/shard/memory/node_memory.h"
 #include "server/shard/shard_loop.h"
+#include "server/shard/tiering/lag_watch.h"
 #include "server/shard/tiering/read_watch.h"
 #include "server/shard/tiering/spare_cpu.h"
 
@@ -69,6 +70,7 @@ class Compression {
   Conditions Measure();
   void SetTerms(PartitionHost& host, const Conditions& node);
   std::shared_ptr<const storage::Realms> CurrentRealms();
+  bool HasSlowFollower(PartitionHost& host);
   bool HasPlainPeer(const PartitionHost& host) const;
   void WatchPeers();
   void Publish();
@@ -89,6 +91,7 @@ class Compression {
   // values that have come meanwhile.
   bool is_due_ = false;
   ReadWatch reads_;
+  std::map<uint32_t, LagWatch> lags_;  // By partition, while this replica leads.
   SpareCpu spare_cpu_;
   SpareLoopTime spare_time_;
   acl::UsersPtr users_;  // Those of `realms_`.

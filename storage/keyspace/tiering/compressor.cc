@@ -232,8 +232,11 @@ void Compressor::WorkOffAdded() {
   if (pauses_ != 0) return;
   if (keyspace_.charged_bytes() > terms_.bytes_max) WorkTowards(terms_.bytes_max);
   const auto sink = [this](Entry entry, Item& item) {
-    if (yields()) return PassOver(item);
-    CompressNow(entry, item);
+    if (!yields()) return CompressNow(entry, item);
+    if (!IsAsLoaded(entry, item)) return PassOver(item);
+    // Its dictionary has been replaced. The read must not raise the charge all the same.
+    keyspace_.database(entry.database).CompressValue(&item, entry.hash, std::move(entry.kept));
+    WantSweep(Scope::kUnqueued);
   };
   const bool is_undoable = state_.undo != nullptr && !state_.undo->empty();
   size_t entries = is_undoable ? kEntriesUnderUndo : 3 * queue_.size();

@@ -374,6 +374,15 @@ TEST_CASE_FIXTURE(CachedKeys, "compressor: with auto, loading every value keeps 
   CHECK(keyspace.charged_bytes() <= charged + charged / 100);
 }
 
+TEST_CASE_FIXTURE(CachedKeys, "compressor: loads keep the charge while a dictionary is replaced") {
+  WriteAll();
+  Idle();
+  compressor.dictionaries().Forget();
+  const size_t charged = keyspace.charged_bytes();
+  for (uint64_t number = 0; number < kCount; ++number) Use(number);
+  CHECK(keyspace.charged_bytes() <= charged + charged / 20);
+}
+
 TEST_CASE_FIXTURE(CachedKeys, "compressor: auto rarely tries a kind that does not shrink") {
   const auto disguised_noise = [](uint64_t number) {
     std::string noise = NoiseOf(number, 1000);
