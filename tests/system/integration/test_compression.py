@@ -305,6 +305,14 @@ class Auto(Compressing):
         self.kinds = dict.fromkeys(range(25_000), 0)
         self.assert_has_all(target.servers[0])
 
+    def test_the_replay_of_a_log_evicts_no_key_that_has_fitted(self) -> None:
+        fleet = self.start("--maxmemory", "16mb", "--appendonly", "yes")
+        self.write_slowly(fleet, 14_000, 16 * MB)
+        node = fleet.servers[0]
+        node.kill()
+        node.start().wait_ready()
+        self.assert_has_all(node)
+
     def test_a_tenant_sees_the_memory_and_a_right_guess_shrinks_no_more(self) -> None:
         fleet = self.start("--maxmemory", "16mb", "--enable-debug-command", "yes")
         node = fleet.servers[0]
