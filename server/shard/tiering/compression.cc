@@ -83,7 +83,8 @@ bool Compression::HasSlowFollower(PartitionHost& host) {
   const raft::Core& core = host.core();
   LagWatch::Sample sample{loop_.monotonic_ms(), core.last().index, core.last().index};
   for (const raft::Progress& follower : core.followers()) {
-    if (core.IsActive(follower.id)) sample.slowest = std::min(sample.slowest, follower.match);
+    if (follower.state == raft::Progress::State::kReplicate && core.IsActive(follower.id))
+      sample.slowest = std::min(sample.slowest, follower.match);
   }
   LagWatch& lag = lags_[host.id()];
   lag.Update(sample);

@@ -114,9 +114,12 @@ void Compressor::OnTablesExchanged() { wanted_sweep_ = Scope::kAll; }
 // A replica may compress the value with the dictionary of its new name, perhaps far less well.
 void Compressor::OnRenamed(int database, Item& compressed, std::string_view old_key) {
   const std::string_view key = compressed.key();
-  if (KeyPrefixOf(old_key) != KeyPrefixOf(key) ||
-      (terms_.realms && terms_.realms->Of(old_key) != terms_.realms->Of(key)))
-    Load(database, compressed);
+  if (KeyPrefixOf(old_key) == KeyPrefixOf(key) &&
+      (!terms_.realms || terms_.realms->Of(old_key) == terms_.realms->Of(key)))
+    return;
+  keyspace_.database(database).ExpandValue(&compressed);
+  if (!MustStayPlain(compressed))
+    Enqueue({keyspace_.Hash(key).hash, database}, compressed, /*uses=*/0);
 }
 
 // A dictionary holds text from values, so it ends when all of them are flushed.

@@ -24,10 +24,16 @@ struct CompressingCache {
                .logged = is_logged,
                .settings = {{"maxmemory", "3mb"},
                             {"maxmemory-policy", "allkeys-lru"},
+                            {"election-timeout-ms", "3000"},
                             {"wal-memory-size", "256kb"}}}) {
     fleet.Form();
+  }
+
+  // The messages from the leader to the `slow` node take most of a second.
+  void Fill(Seat slow = 0) {
     Client client(fleet.cluster);
     for (uint64_t number = 0; number < kPageCount; ++number) {
+      if (slow != 0) fleet.cluster.network.Hold(fleet.Leader(0), slow, 800 * kMillisecond);
       client.Insist({"SET", "page:" + std::to_string(number), PageText(number)});
       if (number % 100 == 0) fleet.Run(200 * kMillisecond);
     }
@@ -49,6 +55,7 @@ struct CompressingCache {
 
 TEST_CASE("compression: a cache keeps all keys while each of its nodes is replaced") {
   CompressingCache cache(/*is_logged=*/false);
+  cache.Fill();
   REQUIRE(cache.CountHits() == kPageCount);
   for (Seat seat = 1; seat <= 3; ++seat) {
     cache.fleet.Replace(seat);
@@ -60,10 +67,19 @@ TEST_CASE("compression: a cache keeps all keys while each of its nodes is replac
 
 TEST_CASE("compression: a cache with a log keeps all keys through a crash of all nodes") {
   CompressingCache cache(/*is_logged=*/true);
+  cache.Fill();
   cache.fleet.Kill({1, 2, 3});
   cache.fleet.StartStopped();
   cache.fleet.AwaitWhole();
   CHECK(cache.CountHits() == kPageCount);
+}
+
+TEST_CASE("compression: a leader rests while a follower lags, and resumes afterwards") {
+  CompressingCache cache(/*is_logged=*/true);
+  const Seat leader = cache.fleet.Leader(0);
+  cache.Fill(/*slow=*/leader % 3 + 1);
+  CHECK(cache.CompressedKeysOn(leader) == 0);
+  CHECK(cache.fleet.Until([&] { return cache.CompressedKeysOn(leader) != 0; }));
 }
 
 }  // namespace

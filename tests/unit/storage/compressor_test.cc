@@ -383,6 +383,17 @@ TEST_CASE_FIXTURE(CachedKeys, "compressor: loads keep the charge while a diction
   CHECK(keyspace.charged_bytes() <= charged + charged / 20);
 }
 
+TEST_CASE_FIXTURE(CachedKeys, "compressor: with auto, a new prefix ends a value's old dictionary") {
+  WriteAll();
+  Idle();
+  for (uint64_t number = 0; number < kCount; ++number) {
+    keyspace.database(0).Rename(keyspace.Hash(NameOf(number)),
+                                keyspace.Hash("new:" + NameOf(number)));
+    compressor.KeepUp();
+  }
+  CHECK(keyspace.tally().compressed_keys == 0);
+}
+
 TEST_CASE_FIXTURE(CachedKeys, "compressor: auto rarely tries a kind that does not shrink") {
   const auto disguised_noise = [](uint64_t number) {
     std::string noise = NoiseOf(number, 1000);
