@@ -161,6 +161,7 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
     plain_bytes = node.budget / 4 * 3;
     terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
     if (has_begun_ && node.resident > plain_bytes) terms.room = Room::kShort;
+    terms.is_loading = !serves && !loop_.state().clustered() && keyspace.size() != 0;
     const bool has_slow_follower = HasSlowFollower(host);
     terms.rests = serves && has_begun_ &&
                   (spare_cpu_.is_exhausted() || reads_.is_unread() || has_slow_follower);
@@ -182,10 +183,7 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
                static_cast<int64_t>(keyspace.tally().queued_bytes) + room / std::max(sharers, 1L));
   terms.spare_bytes = static_cast<size_t>(std::max<int64_t>(spare_bytes, 0));
   keyspace.set_charges_plain(node.mode == CompressionMode::kNo || has_plain_peer_);
-  storage::Compressor& compressor = storage::Compressor::Start(keyspace);
-  compressor.SetTerms(terms);
-  // A single server that replays its log must not evict what has fitted before.
-  if (is_auto && !serves && !loop_.state().clustered() && keyspace.size() != 0) compressor.Insist();
+  storage::Compressor::Start(keyspace).SetTerms(terms);
   storage::Compressor::StopIfExpanded(keyspace);
   is_used_ = true;
 }

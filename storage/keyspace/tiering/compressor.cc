@@ -68,6 +68,10 @@ void Compressor::SetTerms(const Terms& terms) {
   }
   dictionaries_.set_realms(terms.realms.get());
   terms_ = terms;
+  if (!terms.is_loading || !terms.is_auto) return;
+  // These values have fitted before, so eviction waits for all of them.
+  Insist();
+  starting_bytes_ = SIZE_MAX;
 }
 
 void Compressor::SetRoom(Room room) {
