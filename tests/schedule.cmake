@@ -16,8 +16,8 @@ list(FILTER quick_tests INCLUDE REGEX "^(unit\\..*|simulation.(quick|scenarios)|
 set_property(TEST ${quick_tests} APPEND PROPERTY LABELS quick)
 
 # These keep a core busy. They start first: later, tests that need one slot would take each slot that becomes free.
-set(busy simulation healing "integration.(memory|process_memory)" replicated.busy limits.walk
-    "campaign.(clients|work|replies_aged)")
+set(busy simulation healing "integration.(memory|process_memory)" replicated.busy
+    "limits.(walk|promises|client_buffers|forwarded_buffers)" "campaign.(clients|work|replies_aged)")
 set(crashing campaign.faults)
 loom_schedule(PROCESSORS 3 ${busy})
 loom_schedule(COST 4000 ${busy})
