@@ -35,7 +35,7 @@ class Compressor {
     // values for which the work would not pay.
     bool is_auto = false;
     bool rests = false;                              // With is_auto: no batch will run soon.
-    bool is_loading = false;                         // See CompressingLoad.
+    bool is_loading = false;                         // See CompressingLoad; also for a replay.
     std::shared_ptr<const Realms> realms = nullptr;  // Null: all keys may share dictionaries.
     Room room = Room::kShort;
     size_t spare_bytes = 0;       // What queued values may take, if that exceeds their usual room.
