@@ -117,7 +117,7 @@ SECTIONS = (
             "--peer valkey", f"{BRIEFLY} {SMALL_CONTAINERS}", (_control_groups,), runs=1),
     Section("compressed-serial", 400, "tools/bench compression --only 'serial.*' --rounds 3 --scale 0.5 --peer valkey",
             f"{BRIEFLY} {SMALL_CONTAINERS}", (_control_groups,), runs=1),
-    Section("compressed-restarts", 700, "tools/bench compression --only 'restart|return'", SMALL_CONTAINERS,
+    Section("compressed-restarts", 520, "tools/bench compression --only 'restart|return'", SMALL_CONTAINERS,
             (_control_groups,), runs=1),
     Section("compressed-misses", 150, f"tools/bench compression --only none {PEERS} --trace {WEB07} --trace {ORM_BUSY}",
             needs=(_control_groups, _trace, lambda: _trace(ORM_BUSY)), runs=1),
