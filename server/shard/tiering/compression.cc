@@ -34,6 +34,9 @@ uint64_t BudgetOf(ShardLoop& loop) {
   return budget != 0 ? budget : loop.settings().process_bytes_max() / 4 * 3;
 }
 
+// `auto` compresses only while the keys take more.
+uint64_t AutoThresholdOf(uint64_t budget) { return budget / 4 * 3; }
+
 uint64_t CountPlacedReplicas(const ShardState& state) {
   uint64_t count = 0;
   for (uint32_t id = 0; state.clustered() && id < state.partitions(); ++id) {
@@ -158,7 +161,7 @@ void Compression::SetTerms(PartitionHost& host, const Conditions& node) {
   const auto available = static_cast<uint64_t>(loop_.settings().available_memory);
   uint64_t plain_bytes = (node.budget != 0 ? node.budget : available / 2) / 2;
   if (is_auto) {
-    plain_bytes = node.budget / 4 * 3;
+    plain_bytes = AutoThresholdOf(node.budget);
     terms.room = has_begun_ ? Room::kEnough : Room::kAmple;
     if (has_begun_ && node.resident > plain_bytes) terms.room = Room::kShort;
     terms.is_loading = !serves && !loop_.state().clustered() && keyspace.size() != 0;
@@ -200,7 +203,7 @@ void Compression::SetTerms() {
   if (!Compresses(loop_) && std::ranges::none_of(hosts_.all(), has_compressor)) return;
   const Conditions node = Measure();
   has_begun_ = node.mode == CompressionMode::kAuto && node.budget != 0 &&
-               node.resident > node.budget / 4 * (has_begun_ ? 2 : 3);
+               node.resident > (has_begun_ ? node.budget / 2 : AutoThresholdOf(node.budget));
   is_overfull_ = node.charged > node.charged_max;
   ChooseShare(/*is_optional=*/node.mode == CompressionMode::kAuto && !is_overfull_);
   const ShardStats& stats = loop_.stats();
