@@ -49,7 +49,7 @@ include(tools/cmake/targets.cmake)
 # Each library links only what it may include. Ninja compiles in this order, so the largest come
 # first: otherwise one core finishes them while the others are idle.
 loom_library(loom_commands FOLDERS server/commands CUT_BEFORE hashes observing session sorted_sets strings
-             PRECOMPILE server/call/call.h LINK loom_api loom_http loom_sampling)
+             PRECOMPILE server/call/call.h LINK loom_api loom_http loom_sampling loom_operations)
 loom_library(loom_families FOLDERS server/families CUT_BEFORE aggregation indexes queries bloom
              LINK loom_commands simdjson::simdjson PkgConfig::RE2 PkgConfig::UTF8PROC
                   PkgConfig::XXHASH ${STEMMER_LIBRARY})
@@ -98,6 +98,7 @@ target_link_libraries(loom_http PRIVATE Boost::headers)
 loom_library(loom_console FOLDERS server/http/console LINK loom_http loom_resp)
 loom_embed_console(loom_console)
 loom_library(loom_resp FOLDERS resp)
+loom_library(loom_operations FOLDERS server/operations)
 target_link_libraries(loom_http PRIVATE PkgConfig::OPENSSL)
 if(LOOM_FAILPOINTS)
   loom_library(loom_failpoints SOURCES storage/disk/failpoints_on.cc LINK loom_storage)

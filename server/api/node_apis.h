@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -43,6 +44,7 @@ struct InfoQuery {
   std::vector<std::string> sections;  // In lower case.
   ClientRoute client;
   bool hides_sizes = false;  // Leaves out what depends on the sizes of compressed values.
+  std::optional<std::string> only_user = {};  // Leaves out the load of all other users.
 };
 
 // Statistics of all shards, and the allocator.
@@ -100,8 +102,9 @@ class MembershipApi {
   virtual void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> done) = 0;
   // Suspends healing for so long; 0 resumes it. `done` waits until the registry has the request.
   virtual void Maintain(uint64_t seconds, Done done) = 0;
-  // `done` waits until the node holds no replica.
-  virtual void Drain(std::string name, Done done) = 0;
+  // `done` waits until the registry has the request, or until the node holds no replica.
+  enum class Until { kBegun, kDrained };
+  virtual void Drain(std::string name, Until until, Done done) = 0;
   virtual void Undrain(std::string name, Done done) = 0;
   // `done` waits until the registry has the request.
   virtual void Resize(const ResizeRequest& request, Done done) = 0;

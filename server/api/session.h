@@ -14,6 +14,7 @@
 #include "base/packed_strings.h"
 #include "server/api/replication_api.h"
 #include "server/api/shown_maps.h"
+#include "server/api/usage.h"
 #include "server/call/access.h"
 #include "server/call/client_address.h"
 #include "server/call/command.h"
@@ -180,10 +181,17 @@ struct ClientDetails {
   int64_t created_ms = 0;  // Unix time, like the next.
   int64_t last_active_ms = 0;
   const Command* last_command = nullptr;
-  int64_t commands = 0;  // These four count since it has connected.
+  int64_t commands = 0;  // The rest counts since it has connected.
   int64_t reads = 0;
   int64_t received_bytes = 0;
   int64_t sent_bytes = 0;
+  uint64_t busy_ns = 0;
+  uint64_t errors = 0;
+
+  Usage usage() const {
+    return {static_cast<uint64_t>(commands), busy_ns, static_cast<uint64_t>(received_bytes),
+            static_cast<uint64_t>(sent_bytes), errors};
+  }
 };
 
 // WAIT and WAITAOF
@@ -222,12 +230,18 @@ class Session {
     bool closing = false;
   };
   virtual Activity activity() const = 0;
+  virtual RecentUsage recent_usage() const { return {}; }
 
   // Switches to another user, or to new rights of the same one.
   void SetUser(const acl::Users& users, const acl::UserPtr& to) {
-    login.user = to->name();
+    SetUserName(to->name());
     login.rights = to->allows_all() ? nullptr : to;
     if (!NeedsPassword(users)) login.authenticated = true;
+  }
+  void SetUserName(std::string_view name) {
+    if (login.user == name) return;
+    login.user = name;
+    OnUserChanged();
   }
   // `count` is NodeCounters::monitors.
   void SetMonitors(bool on, std::atomic<int>& count) {
@@ -256,6 +270,9 @@ class Session {
 
   ClientOrigin origin;
   ClientDetails info;
+
+ private:
+  virtual void OnUserChanged() {}
 };
 
 }  // namespace server

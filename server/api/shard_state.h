@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/memory_budget.h"
+#include "server/api/audit_trail.h"
 #include "server/api/busy_scripts.h"
 #include "server/api/cursors.h"
 #include "server/api/definition_set.h"
@@ -19,6 +20,7 @@
 #include "server/api/shown_maps.h"
 #include "server/api/stopped_indexes.h"
 #include "server/api/topology.h"
+#include "server/api/user_usages.h"
 #include "server/call/command_names.h"
 #include "server/call/protocol_version.h"
 #include "server/partition/execution/iteration_time.h"
@@ -48,6 +50,8 @@ struct NodeCounters {
   StoppedIndexes stopped_indexes;
   Shortages shortages;
   MapsOfClients maps_of_clients;
+  AuditTrail audit;
+  UserUsages usages;
 };
 
 // CLIENT PAUSE

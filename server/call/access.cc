@@ -70,6 +70,12 @@ bool MayReadAllKeys(const acl::User& user, const Command& command,
                                 acl::kReads);
 }
 
+bool MayRunOnSomeKey(const acl::User& user, const Command& command) {
+  const std::string_view args[] = {command.name};
+  return user.Check({.command = user.commands().IdOf(command), .args = args, .keys = {}}).denied ==
+         acl::Denied::kNo;
+}
+
 std::string_view GrantedName(const Command& command) {
   return command.granted_as.empty() ? command.name : command.granted_as;
 }

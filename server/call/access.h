@@ -25,6 +25,8 @@ acl::Verdict CheckAccess(const acl::User& user, const Command& command,
 // keys are not known in advance.
 bool MayReadAllKeys(const acl::User& user, const Command& command,
                     std::span<const std::string_view> args);
+// Whether the user may run the command at all, whatever its key patterns are.
+bool MayRunOnSomeKey(const acl::User& user, const Command& command);
 
 // The name under which ACL rules allow the command, such as `set` for an HTTP PUT.
 std::string_view GrantedName(const Command& command);

@@ -144,6 +144,8 @@ enum class Verb : uint8_t {
   kStage,        // An effect that changes a staged value, and no key.
   kStoreStaged,  // An effect, after which a Redis replica needs a full sync.
 
+  kAdminister,  // It changes the server or the cluster, or deletes or copies keys in bulk.
+
   kQuery,      // It works after its handler has returned, so it is timed until its reply.
   kQueryStep,  // An internal read that runs as background work.
 };
@@ -202,6 +204,13 @@ struct Command {
 };
 
 constexpr bool MayChangeKeys(const Command& command) { return command.Has(kWrite | kMayWrite); }
+// Whether the audit trail records it.
+constexpr bool IsAudited(const Command& command) {
+  const Verb verb = command.verb();
+  return verb == Verb::kAdminister || verb == Verb::kFlushAll || verb == Verb::kFlushDatabase ||
+         verb == Verb::kSwapDatabases || verb == Verb::kFlushScripts ||
+         (verb == Verb::kManageFunctions && command.Has(kWrite));
+}
 constexpr bool IsInternal(const Command& command) { return (command.flags & kInternal) != 0; }
 // A sharded channel takes the place of a key, because it determines the slot.
 constexpr bool UsesShardedChannels(const Command& command) {

@@ -256,6 +256,7 @@ bool ClientSession::wants_input() {
 }
 
 void ClientSession::OnSecond(size_t unacknowledged) {
+  account_.OnSecond(context_.state.time.monotonic_ms);
   // WAIT may never end, and a disconnect can no longer be noticed.
   if (status_.input_ended() && key_wait && !status_.Has(Hold::kBlocked)) return Close();
   if (output_failed_ && !backlog_ && replies_.queue().empty()) return Close();

@@ -13,6 +13,7 @@
 #include "server/client/flow_control.h"
 #include "server/client/pipeline.h"
 #include "server/client/request_timer.h"
+#include "server/client/usage_account.h"
 
 namespace server {
 
@@ -61,6 +62,7 @@ class ClientSession final : public Session {
 
   // Checks timeouts and invariants. `unacknowledged` is the output that the socket still holds.
   void OnSecond(size_t unacknowledged);
+  void SettleUsage() { account_.Settle(); }                      // OnSecond does it too.
   void OnUsersChanged(const acl::Users& before, bool reloaded);  // See ApplyUsers.
   void OnPauseEnded();
   // For a shutdown: closes after the next reply, when the client is least likely to be sending.
@@ -95,8 +97,12 @@ class ClientSession final : public Session {
   void Close() override { status_.Close(); }
   void CloseAfterReply() override { status_.CloseAfterReply(); }
   Activity activity() const override;
+  RecentUsage recent_usage() const override {
+    return account_.Recent(context_.state.time.monotonic_ms);
+  }
 
  private:
+  void OnUserChanged() override { account_.SwitchTo(login.user); }
   bool MayRun() { return !status_.ended() && flow_.MayRunMore(); }
   void RunCommands(bool has_slice = false);
   void ContinueSequencer();
@@ -115,6 +121,7 @@ class ClientSession final : public Session {
   bool backlog_ = false;  // The input may hold complete commands.
   bool output_failed_ = false;
   bool close_when_answered_ = false;
+  UsageAccount account_{context_.state.counters.usages, *this, context_.state.time.monotonic_ms};
 };
 
 }  // namespace server

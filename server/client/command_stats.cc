@@ -103,7 +103,8 @@ void CommandStats::Log(LogKind kind, std::vector<std::string> args, uint64_t val
                   .value = value,
                   .args = std::move(args),
                   .address = session != nullptr ? session->origin.address : "",
-                  .client_name = session != nullptr ? commands::Excerpt(session->info.name) : ""});
+                  .client_name = session != nullptr ? commands::Excerpt(session->info.name) : "",
+                  .user = session != nullptr ? commands::Excerpt(session->login.user) : ""});
   log.resize(std::min(log.size(), EntriesMaxOf(kind, *state_.settings)));
 }
 

@@ -15,6 +15,7 @@
 #include "server/client/pause_rules.h"
 #include "server/client/transaction_plan.h"
 #include "server/client/user_checks.h"
+#include "server/commands/observing/auditing.h"
 #include "server/commands/scripts.h"
 #include "server/partition/execution/refusals.h"
 
@@ -132,10 +133,10 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
     Reject(&command, kOutdatedMapError);
     return DispatchOutcome::kRejected;
   }
-  if (MayFlush(command)) [[unlikely]] {
-    if (FlushesDefinitions(state_, session_, command, prepared.parsed.args))
+  if (MayFlush(command) || IsAudited(command)) [[unlikely]] {  // One test, as both ask the verb.
+    if (MayFlush(command) && FlushesDefinitions(state_, session_, command, prepared.parsed.args))
       return PrepareFlush(command);
-    replies_.OnFailedFlush(std::exchange(restore_definitions_, nullptr));
+    BeforeRareCommand(command, prepared.parsed.args);
   }
   if (!state_.command_names.has_no_renames()) [[unlikely]] {
     // The log and other nodes need the command's original name.
@@ -158,6 +159,13 @@ DispatchOutcome Dispatcher::Dispatch(PreparedCommand& prepared) {
       outcome != DispatchOutcome::kPostponed)
     ShowToMonitors(prepared);
   return outcome;
+}
+
+void Dispatcher::BeforeRareCommand(const Command& command, Args args) {
+  if (MayFlush(command)) replies_.OnFailedFlush(std::exchange(restore_definitions_, nullptr));
+  if (!IsAudited(command) || session_.multi.open) return;
+  replies_.Audit(
+      std::make_unique<AuditEntry>(commands::AuditEntryOf(state_, &session_, command, args)));
 }
 
 bool Dispatcher::AdmitStep(PreparedCommand& prepared) {
@@ -387,6 +395,7 @@ bool Dispatcher::RetractIfNoMemory(const Command& command, size_t begin) {
 DispatchOutcome Dispatcher::Postpone() {
   auto& count = context_.stats.counters().commands;
   count.Set(count.get() - 1);  // It will run again.
+  replies_.Audit(nullptr);
   return DispatchOutcome::kPostponed;
 }
 

@@ -40,6 +40,7 @@ class Dispatcher {
  private:
   bool Admit(PreparedCommand& prepared);
   [[gnu::cold]] bool Redirect(const Command& command);
+  void BeforeRareCommand(const Command& command, Args args);
   bool MustWait(const Command& command, Args args);
   bool WaitForNextIteration(const Command& command);
   bool WaitForSubscribers(const Command& command);

@@ -47,6 +47,7 @@ class OutputQueue {
   using Send = base::FunctionRef<size_t(std::span<const std::string_view> parts)>;
   size_t EndBulk(std::string_view value, const Gate& gate, Send send, base::BudgetRef memory);
   bool has_partial_reply() const { return bytes_.size() != closed_; }
+  std::string_view partial_reply() const { return std::string_view(bytes_).substr(closed_); }
 
   // With `apart`, the buffer stays as it is, because a running command may yet truncate it.
   void Push(std::string_view message, bool apart = false);

@@ -272,6 +272,7 @@ inline size_t Pipeline::DispatchBatch() {
 inline void Pipeline::Count(std::span<const PreparedCommand> done, uint64_t& now_ns) {
   if (done.empty()) return;
   const uint64_t began_ns = std::exchange(now_ns, context_.owner.ReadNs());
+  session_.info.busy_ns += now_ns - began_ns;
   const uint64_t each_ns = (now_ns - began_ns) / done.size();
   if (size_ == 1) NoteTime(done.front(), each_ns);
   while (!done.empty()) {

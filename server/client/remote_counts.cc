@@ -8,10 +8,14 @@
 namespace server {
 namespace {
 
-enum class Record : uint8_t { kRow, kError, kSlow, kBlocked };
+enum class Record : uint8_t { kRow, kError, kSlow, kBlocked, kBusy, kAudit };
 
 auto NumbersOfRow(auto& row) {
   return std::tie(row.ns, row.nested, row.nested_ns, row.failed, row.rejected);
+}
+
+auto FieldsOfAudit(auto& audit) {
+  return std::tie(audit.client, audit.database, audit.args, audit.error);
 }
 
 std::string_view TakeCountsText(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
@@ -48,6 +52,17 @@ void TakeRecord(base::Reader& in, RemoteCounts& counts) {
     }
     case Record::kBlocked:
       return counts.blocked.push_back({in.Take<uint64_t>(), in.TakeBool()});
+    case Record::kBusy:
+      return counts.busy.push_back({in.Take<uint64_t>(), in.Take<uint64_t>()});
+    case Record::kAudit: {
+      NestedAudit audit;
+      audit.command = TakeCommand(in);
+      base::TakeFields(in, FieldsOfAudit(audit));
+      if (audit.command != nullptr && audit.command->handler != nullptr &&
+          IsAudited(*audit.command) && ArityFits(*audit.command, audit.args.size()))
+        counts.audits.push_back(std::move(audit));
+      return;
+    }
   }
   in.Fail();
 }
@@ -60,7 +75,8 @@ RemoteCounts::Row& RemoteCounts::Of(const Command& command) {
 }
 
 bool RemoteCounts::empty() const {
-  return hits + misses == 0 && rows.empty() && errors.empty() && slow.empty() && blocked.empty();
+  return hits + misses == 0 && rows.empty() && errors.empty() && slow.empty() && blocked.empty() &&
+         busy.empty() && audits.empty();
 }
 
 void RemoteCounts::Clear() {
@@ -69,6 +85,8 @@ void RemoteCounts::Clear() {
   errors.clear();
   slow.clear();
   blocked.clear();
+  busy.clear();
+  audits.clear();
 }
 
 // Little-endian. A text is its length u32 and its bytes.
@@ -77,6 +95,8 @@ void RemoteCounts::Clear() {
 //   1 u8 | error code text | count u64
 //   2 u8 | command text | client u64 | ns u64 | arguments u8 | each a text
 //   3 u8 | blocked client u64 | has_timeout u8
+//   4 u8 | client u64 | ns u64
+//   5 u8 | command text | client u64 | database i32 | arguments u32 | each a text | error text
 void Encode(const RemoteCounts& counts, std::string& out) {
   const auto put = [&out](const auto&... each) { (base::PutFields(each, out), ...); };
   put(counts.hits, counts.misses);
@@ -90,6 +110,9 @@ void Encode(const RemoteCounts& counts, std::string& out) {
   }
   for (const RemoteCounts::Blocked& blocked : counts.blocked)
     put(Record::kBlocked, blocked.client, blocked.has_timeout);
+  for (const RemoteCounts::Busy& busy : counts.busy) put(Record::kBusy, busy.client, busy.ns);
+  for (const NestedAudit& audit : counts.audits)
+    put(Record::kAudit, audit.command->name, FieldsOfAudit(audit));
 }
 
 bool Decode(std::string_view bytes, RemoteCounts& counts) {

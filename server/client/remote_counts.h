@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/commands/observing/observations.h"
+#include "server/partition/execution/nested_audit.h"
 
 namespace server {
 
@@ -35,6 +36,12 @@ struct RemoteCounts {
     bool has_timeout = false;
     bool operator==(const Blocked&) const = default;
   };
+  // The time that a client's command has taken here.
+  struct Busy {
+    uint64_t client = 0;
+    uint64_t ns = 0;
+    bool operator==(const Busy&) const = default;
+  };
 
   Row& Of(const Command& command);
   bool empty() const;
@@ -47,6 +54,9 @@ struct RemoteCounts {
   ErrorCounts errors;
   std::vector<Slow> slow;
   std::vector<Blocked> blocked;
+  // Release 0.4.0 knows neither of these.
+  std::vector<Busy> busy;
+  std::vector<NestedAudit> audits;  // With the id of the client on its own node.
 };
 
 void Encode(const RemoteCounts& counts, std::string& out);

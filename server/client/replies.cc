@@ -75,7 +75,13 @@ bool Replies::AwaitTurn(size_t bytes, std::function<void()> again) {
   return retry_.WaitUntil(has_turn, std::move(again));
 }
 
+void Replies::FinishAudited() {
+  audited_->outcome = AuditOutcomeOf(queue_.partial_reply());
+  context_.state.counters.audit.Add(*std::exchange(audited_, nullptr));
+}
+
 void Replies::Reject(std::string_view error) {
+  ++session_.info.errors;
   const size_t begin = queue_.buffer().size();
   writer().Error(error);
   context_.stats.CountError(std::string_view(queue_.buffer()).substr(begin));
@@ -83,6 +89,7 @@ void Replies::Reject(std::string_view error) {
 }
 
 void Replies::CountFailure(const Command& command, std::string_view reply) {
+  ++session_.info.errors;
   context_.stats.CountFailure(command, reply);
   if (undo_flush_ && MayFlush(command)) std::exchange(undo_flush_, nullptr)();
 }
@@ -115,10 +122,19 @@ OnOutcome Replies::Defer(const Command& command, std::shared_ptr<const Partition
   const RequestId id{Reserve(), &command, TakeDiscard()};
   Await();
   if (MayAskAllShards(command)) status_.Add(Hold::kAnswer);
-  return status_.lifetime().Guard([this, id, call = std::move(call)](Outcome outcome) {
+  OnOutcome answer = status_.lifetime().Guard([this, id, call = std::move(call)](Outcome outcome) {
     LogLarge(*id.command, call.get(), BytesOf(outcome.reply));
     OnReply(id, std::move(outcome));
   });
+  if (!audited_) [[likely]]
+    return answer;
+  AuditTrail& trail = context_.state.counters.audit;
+  return [&trail, entry = trail.Begin(*std::exchange(audited_, nullptr)),
+          answer = std::move(answer)](Outcome outcome) mutable {
+    if (outcome.status != Outcome::Status::kUnknown) entry.outcome = AuditOutcomeOf(outcome.reply);
+    trail.End(std::move(entry));
+    answer(std::move(outcome));
+  };
 }
 
 void Replies::LogLarge(const Command& command, const PartitionCall* call, size_t bytes) {

@@ -55,6 +55,8 @@ class Replies {
   // For a reply that is known at once: write it, then call Finish.
   resp::Writer writer() { return {queue_.buffer(), session_.resp_version}; }
   void Finish(Partition* partition = nullptr, const Gate& gate = {}) {
+    if (audited_) [[unlikely]]
+      FinishAudited();
     TakeDiscard() ? queue_.Discard() : queue_.Close(partition, gate);
   }
   // Whether CLIENT REPLY discards the next reply. Call it once for each.
@@ -97,6 +99,8 @@ class Replies {
   bool ignores_moved() const { return redirects_.is_stuck() && !session_.tracking.tracker; }
   // `undo` runs if the flush that is dispatched next fails. It may be null.
   void OnFailedFlush(std::function<void()> undo) { undo_flush_ = std::move(undo); }
+  // The next Finish or Defer gives the entry its outcome, and adds it to the audit trail.
+  void Audit(std::unique_ptr<AuditEntry> entry) { audited_ = std::move(entry); }
 
   size_t awaited() const { return awaited_; }
   // The size of the commands that were sent to a leader since no reply was awaited.
@@ -129,6 +133,7 @@ class Replies {
     }
     forwarded_bytes_ = bytes;
   }
+  [[gnu::cold]] void FinishAudited();
   bool AdmitPush(size_t bytes);
   bool Inspect(const Command& command, Outcome& outcome);
   bool MayRelay(const Command& command, size_t bytes) const;
@@ -140,6 +145,7 @@ class Replies {
   const SessionContext& context_;
   Session& session_;
   SessionStatus& status_;
+  std::unique_ptr<AuditEntry> audited_;
   OutputQueue queue_;
   ReplyRetry retry_{context_, status_};
   RedirectLoop redirects_;

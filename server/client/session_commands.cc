@@ -8,6 +8,7 @@
 
 #include "server/call/ticks.h"
 #include "server/client/user_checks.h"
+#include "server/commands/observing/auditing.h"
 #include "server/commands/session/session_call.h"
 
 namespace server {
@@ -43,6 +44,17 @@ void SessionCommands::RunQueued(const QueuedCommand& queued, const Replies::Answ
     stats.OnNested(*command, ReadTicks() - began, resp::FailureOf(answer));
     done(std::move(answer));
   };
+  if (IsAudited(*queued.command)) {
+    AuditTrail& trail = context_.state.counters.audit;
+    queued_answer_ =
+        [&trail, answer = std::move(queued_answer_),
+         entry = trail.Begin(commands::AuditEntryOf(context_.state, &session_, *queued.command,
+                                                    args))](std::string own) mutable {
+          entry.outcome = AuditOutcomeOf(own);
+          trail.End(std::move(entry));
+          answer(std::move(own));
+        };
+  }
   session_.multi.executing = true;
   if (!queued.command->Has(kPubSub)) reply.BeginReply(context_.state.memory);
   queued.command->session(call);
@@ -68,9 +80,12 @@ OnOutcome SessionCommands::DeferOutcome() {
   const Command& command = *std::exchange(unanswered_, nullptr);
   OnOutcome answer = replies_.Defer(command);
   if (stop_timer_) {
-    answer = [&command, &stats = context_.stats, deferred_at = ReadTicks(),
-              stop_timer = std::exchange(stop_timer_, nullptr), answer](Outcome outcome) {
-      stats.AddTime(command, ReadTicks() - deferred_at);  // The pipeline counts the handler.
+    answer = [&command, &stats = context_.stats, deferred_at = ReadTicks(), session = &session_,
+              alive = status_.lifetime().token(), stop_timer = std::exchange(stop_timer_, nullptr),
+              answer](Outcome outcome) {
+      const uint64_t ticks = ReadTicks() - deferred_at;  // The pipeline counts the handler.
+      stats.AddTime(command, ticks);
+      if (alive) session->info.busy_ns += stats.RoughNsOf(ticks);
       stop_timer();
       answer(std::move(outcome));
     };

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cassert>
-#include <map>
 
 #include "server/call/family.h"
 #include "server/commands/command_info.h"
@@ -60,29 +59,28 @@ CommandEntry EntryOf(const Command& row) {
 
 acl::CataloguePtr MakeCatalogue() {
   std::vector<CommandEntry> entries;
-  std::map<std::string_view, const Command*> counterparts;
+  std::vector<const Command*> granted;  // By the rule for another command.
   for (const Command* row : AllCommands()) {
-    if (!row->granted_as.empty()) counterparts[row->granted_as] = row;
-  }
-  for (const Command* row : AllCommands()) {
-    if (!row->granted_as.empty()) continue;
+    if (!row->granted_as.empty()) {
+      granted.push_back(row);
+      continue;
+    }
     const auto container = static_cast<acl::CommandId>(entries.size());
     entries.push_back(EntryOf(*row));
     if (IsInternal(*row)) entries.back().categories = 0;
-    if (const auto found = counterparts.find(row->name); found != counterparts.end()) {
-      entries.back().rows.push_back(found->second);
-    }
     for (const Command& subcommand : row->subcommands) {
       if (!subcommand.granted_as.empty()) {
-        const auto granting =
-            std::ranges::find(entries, subcommand.granted_as, &CommandEntry::name);
-        assert(granting != entries.end());  // Its row comes first.
-        granting->rows.push_back(&subcommand);
+        granted.push_back(&subcommand);
         continue;
       }
       entries.push_back(EntryOf(subcommand));
       entries.back().container = container;
     }
+  }
+  for (const Command* row : granted) {
+    const auto granting = std::ranges::find(entries, row->granted_as, &CommandEntry::name);
+    assert(granting != entries.end());
+    granting->rows.push_back(row);
   }
   for (CommandEntry& entry : entries) {
     const std::string_view original = commands::DocOf(entry.name).variant_of;

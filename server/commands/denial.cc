@@ -4,6 +4,7 @@
 #include "server/api/services.h"
 #include "server/call/access.h"
 #include "server/call/errors.h"
+#include "server/commands/observing/auditing.h"
 #include "server/commands/session/client_description.h"
 
 namespace server::commands {
@@ -23,6 +24,7 @@ void Note(Services& node, const Session& session, acl::Denial denial) {
 void NoteDenial(Services& node, const Session& session, const acl::Verdict& verdict,
                 const Command& command, std::span<const std::string_view> args,
                 std::string_view context) {
+  AuditDenial(node.state, session, command, args);
   const bool of_command = verdict.denied == acl::Denied::kCommand;
   Note(node, session,
        {.reason = verdict.denied,
@@ -33,6 +35,7 @@ void NoteDenial(Services& node, const Session& session, const acl::Verdict& verd
 
 void NoteFailedLogin(Services& node, const Session& session, std::string_view command,
                      std::string_view user) {
+  AuditRefusedLogin(node.state, {user, session.origin.address, session.info.name});
   Note(node, session,
        {.reason = acl::Denied::kAuth,
         .context = session.multi.open ? "multi" : "toplevel",

@@ -34,6 +34,7 @@ constexpr SectionRow kSections[] = {
     {"cpu", CpuSection},
     {"modules", ModulesSection},
     {"commandstats", CommandstatsSection, false},
+    {"userstats", UserstatsSection, false},
     {"errorstats", ErrorstatsSection},
     {"latencystats", LatencystatsSection, false},
     {"cluster", ClusterSection},
@@ -82,8 +83,8 @@ bool InfoParts::sees_cluster() const {
 
 void GatherInfo(Shard& caller, const NodeStatus& node, const StatsSampler& sampler, InfoQuery query,
                 std::function<void(std::string text)> done) {
-  const auto parts =
-      std::make_shared<InfoParts>(InfoParts{caller, query.client, query.hides_sizes});
+  const auto parts = std::make_shared<InfoParts>(
+      InfoParts{caller, query.client, query.hides_sizes, query.only_user});
   const auto describe = [parts, &node, &sampler](Shard& shard) {
     // The caller reads `home` only after this shard's reply has arrived.
     if (shard.index() == 0) parts->home = DescribeHome(node, sampler);

@@ -1,4 +1,6 @@
-// The INFO sections about commands: calls, errors and latencies.
+// The INFO sections about commands: calls, users, errors and latencies.
+#include <fmt/core.h>
+
 #include <cstdio>
 #include <map>
 
@@ -12,6 +14,16 @@ std::string Line(const char* format, const std::string& name, auto... values) {
   char text[256];
   std::snprintf(text, sizeof text, format, values...);
   return name + ":" + text + "\r\n";
+}
+
+// Percent-encodes all that could end a field or a line.
+std::string AsFieldName(std::string_view user) {
+  std::string name;
+  for (const char c : user) {
+    const bool is_plain = c > ' ' && c < '\x7f' && !std::string_view(":,=%").contains(c);
+    name += is_plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+  }
+  return name;
 }
 
 std::map<std::string, CommandStat> Join(const std::vector<ShardInfo>& shards) {
@@ -45,6 +57,22 @@ std::string CommandstatsSection(const InfoParts& parts) {
                  static_cast<unsigned long long>(stat.failed));
   }
   return text;
+}
+
+std::string UserstatsSection(const InfoParts& parts) {
+  InfoSection section("Userstats");
+  for (const UserUsage& each :
+       parts.caller.state().counters.usages.Read(UserUsages::Since::kReset)) {
+    if (parts.only_user && parts.only_user->substr(0, UserUsages::kNameBytesMax) != each.user)
+      continue;
+    section.Add("userstat_" + AsFieldName(each.user),
+                fmt::format("calls={},usec={},net_input_bytes={},net_output_bytes={},errors={},"
+                            "connections={},closed_connections={}",
+                            each.total.commands, each.total.ns / 1000, each.total.input_bytes,
+                            each.total.output_bytes, each.total.errors, each.connections,
+                            each.closed_connections));
+  }
+  return section.text();
 }
 
 std::string ErrorstatsSection(const InfoParts& parts) {

@@ -75,7 +75,8 @@ struct InfoParts {
 
   Shard& caller;  // The sections are formatted on its thread.
   ClientRoute client;
-  bool hides_sizes = false;  // See InfoQuery.
+  bool hides_sizes = false;  // See InfoQuery, as for the next.
+  std::optional<std::string> only_user = {};
   NodeSummary node = {};
   HomeInfo home = {};
   MemoryReport memory = {};
@@ -97,6 +98,7 @@ std::string CpuSection(const InfoParts& parts);
 std::string ThreadsSection(const InfoParts& parts);
 std::string ModulesSection(const InfoParts& parts);
 std::string CommandstatsSection(const InfoParts& parts);
+std::string UserstatsSection(const InfoParts& parts);
 std::string ErrorstatsSection(const InfoParts& parts);
 std::string LatencystatsSection(const InfoParts& parts);
 std::string ClusterSection(const InfoParts& parts);

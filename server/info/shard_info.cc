@@ -177,7 +177,10 @@ ShardInfo InfoOf(Shard& shard, bool led_keys_only) {
   shard.health().PublishStats();  // The counters must include the client's last command.
   ShardInfo info;
   CopyCounters(shard.stats(), info);
-  shard.clients().ForEach([&info](const Session& session) { CountClient(session, info); });
+  shard.clients().ForEach([&info](ClientSession& session) {
+    CountClient(session, info);
+    session.SettleUsage();
+  });
   const TrackedKeys& tracked = shard.tracking().keys();
   info.tracking_keys = tracked.keys();
   info.tracking_items = tracked.items();

@@ -91,6 +91,7 @@ bool Node::Open(const Growth& growth) {
                                                     std::bind_front(&Node::OnFatal, this));
   takeover_.Start(shards_.shared().counters);
   definitions_.Start();
+  audit_.Start();
   if (!settings_.master_service.empty())
     master_service_ =
         std::make_unique<MasterService>(settings_.master_service, settings_.pod_namespace);
@@ -115,6 +116,7 @@ int Node::Run() {
   if (shutdown_.keeps_warm()) rdb_worker_->MarkWarm(replicas_.concluded());
   StopParts();
   const bool synced = shards_.Destroy();
+  audit_.Stop();
   if (shutdown_.exit_code() != 0) return shutdown_.exit_code();
   // Unsynced writes could still be lost before the next start.
   if (synced) storage_.MarkCleanShutdown();
@@ -161,6 +163,7 @@ void Node::OnTick(uint64_t monotonic_ms) {
   probes_.Tick();
   if (!stopping()) start_watch_.Tick(monotonic_ms);
   overview_.Tick(monotonic_ms);
+  audit_.Tick(monotonic_ms);
   certificates_.Tick(monotonic_ms);
   if (master_service_) master_service_->Tick(*shards_[0].state().topology, monotonic_ms);
   PaceLog(monotonic_ms);
@@ -185,7 +188,8 @@ void Node::PaceLog(uint64_t now_ms) {
 
 bool Node::idle() const {
   return listen_gate_.listening() && !loading() && !stopping() && definitions_.idle() &&
-         membership_.idle() && rebalancing_.idle() && replication_->idle() && memory_watch_.idle();
+         membership_.idle() && rebalancing_.idle() && replication_->idle() &&
+         memory_watch_.idle() && audit_.idle();
 }
 
 ListenGate::Stage Node::StartStage() const {

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "server/node/compression_watch.h"
 #include "server/node/memory_watch.h"
+#include "server/node/node_audit.h"
 #include "server/node/shard_reports.h"
 #include "server/node/shard_services.h"
 #include "server/node/startup.h"
@@ -75,6 +76,7 @@ class Node final : ShardOwner, NodeStatus {
   NodeUsers users_;
   LiveConfig live_config_;
   LogStart log_start_{live_config_, storage_, rdb_worker_};
+  NodeAudit audit_{shards_, storage_};
   Saves saves_;
   OrderlyShutdown shutdown_;
   NodeDefinitions definitions_;

@@ -4,10 +4,10 @@
 #include <string_view>
 #include <vector>
 
-#include "raft/frame.h"
 #include "server/commands/file_records.h"
 #include "server/commands/functions.h"
 #include "server/commands/setting_definitions.h"
+#include "server/node/framed_file.h"
 #include "server/node/live_config.h"
 #include "server/partition/host/host_table.h"
 #include "server/platform/logging/logging.h"
@@ -197,31 +197,14 @@ void NodeDefinitions::LoadFunctions(const DefinitionsPtr& all) {
 // The copy lets a node start and serve with the last known users while the control group has no
 // majority.
 std::string NodeDefinitions::ReadCopy() const {
-  const auto file = storage_.disk().Open(storage_.path() + "/documents");
-  const auto size = file ? (*file)->Size() : storage::Result<uint64_t>(0);
-  if (!size || *size == 0 || *size > kCopyBytesMax) return {};
-  std::string bytes(*size, '\0');
-  if (!(*file)->ReadAt(0, bytes.data(), bytes.size())) return {};
-  raft::FrameReader reader(kCopyBytesMax);
-  reader.Feed(bytes);
-  raft::FrameReader::Frame frame;
-  if (reader.Next(frame) != raft::FrameReader::Outcome::kFrame) return {};
-  return std::string(frame.payload);
+  return ReadFramedFile(storage_.disk(), storage_.path() + "/documents", kCopyBytesMax)
+      .value_or("");
 }
 
 void NodeDefinitions::SaveCopy(const std::string& copy) {
-  std::string bytes;
-  raft::AppendFrame({}, copy, bytes);  // The frame adds a checksum.
-  const std::string path = storage_.path() + "/documents";
-  const auto save = [&]() -> storage::Status {
-    storage::SystemDisk().MakePrivate(path + ".tmp", storage::Disk::IfAbsent::kCreate);
-    auto file = storage_.disk().CreatePreallocated(path + ".tmp", bytes.size());
-    if (!file) return std::unexpected(file.error());
-    if (storage::Status status = (*file)->WriteAt(0, bytes); !status) return status;
-    if (storage::Status status = (*file)->SyncData(); !status) return status;
-    return storage_.disk().Rename(path + ".tmp", path);
-  };
-  if (const storage::Status status = save(); !status) {
+  const storage::Status status =
+      WriteFramedFile(storage_.disk(), storage_.path() + "/documents", copy);
+  if (!status) {
     logging::Warn("no copy of the definitions is kept here: {}", status.error().what);
   }
 }

@@ -116,10 +116,12 @@ void NodeOverview::Tick(uint64_t monotonic_ms) {
   const uint64_t before_ms = std::exchange(ticked_ms_, now_ms);
   if (before_ms == 0) {
     started_ms_ = now_ms;
+    node_.shards.shared().counters.usages.Sample(monotonic_ms);
     return;
   }
   if (now_ms / overview::kSampleMs != before_ms / overview::kSampleMs) {
     TakeSample(now_ms - now_ms % overview::kSampleMs);
+    node_.shards.shared().counters.usages.Sample(monotonic_ms);
     WatchProgress();
   }
   // Changes before the finder's first state give no events, so that state must not wait.
@@ -266,12 +268,18 @@ void NodeOverview::HandOverFor(const overview::Question& question) const {
   if (cluster == nullptr) return;
   std::optional<uint32_t> only;
   if (!question.partitions.empty()) only = static_cast<uint32_t>(question.partitions.front());
-  cluster->balancer().Withhold(question.node, only,
-                               node_.shards[0].monotonic_ms() + question.number * 1000);
+  const raft::NodeId successor = question.successor;
+  const uint64_t until_ms = node_.shards[0].monotonic_ms() + question.number * 1000;
+  for (const ClusterNode& node : node_.shards[0].state().topology->nodes) {
+    if (successor == raft::kNobody ? node.id == question.node : node.id != successor)
+      cluster->balancer().Withhold(node.id, only, until_ms);
+  }
   if (question.node != cluster->nodes().self().id) return;
   for (const auto& each : node_.shards) {
     // The mailbox keeps the transfer out of the command that is running now.
-    each->Post([&shard = *each, only] {
+    each->Post([&shard = *each, only, successor] {
+      if (only && successor != raft::kNobody)
+        return (void)TransferLeadership(shard.hosts(), *only, successor);
       for (const auto& host : shard.hosts().all()) {
         if (only && host->id() != *only) continue;
         HandOver(shard.hosts(), *host, *shard.state().topology, /*prefer_fit=*/false);

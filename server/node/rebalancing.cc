@@ -13,12 +13,19 @@ constexpr uint64_t kCountSlotMovesMs = 100;
 
 }  // namespace
 
-void Rebalancing::Drain(const std::string& name, MembershipApi::Done done) {
+void Rebalancing::Drain(const std::string& name, MembershipApi::Until until,
+                        MembershipApi::Done done) {
   if (const auto error = membership_.cluster()->Drain(name)) return done(*error);
   if (waiters_.size() >= kDrainWaitersMax) {
     return done("Too many clients wait for a node to be drained: it goes on all the same");
   }
-  const auto outcome = [this, name]() -> std::optional<std::string> {
+  const auto has_begun = [this, name] {
+    return std::ranges::any_of(membership_.registry()->nodes, [&name](const RegistryNode& node) {
+      return node.name == name && node.state == RegistryNode::State::kDraining;
+    });
+  };
+  const auto outcome = [this, name, until, has_begun]() -> std::optional<std::string> {
+    if (until == MembershipApi::Until::kBegun && has_begun()) return "";
     const Cluster::Drained state = membership_.cluster()->IsDrained(name);
     if (state == Cluster::Drained::kNotYet) return std::nullopt;
     return state == Cluster::Drained::kYes ? "" : "The node is not being drained any more";

@@ -20,7 +20,7 @@ class Rebalancing {
   Rebalancing(const Settings& settings, ShardGroup& shards, const Membership& membership)
       : settings_(settings), shards_(shards), membership_(membership) {}
 
-  void Drain(const std::string& name, MembershipApi::Done done);
+  void Drain(const std::string& name, MembershipApi::Until until, MembershipApi::Done done);
   void Maintain(uint64_t seconds, MembershipApi::Done done);
   void GiveUp(const std::vector<std::string>& names,
               std::function<void(MembershipApi::GivenUp)> done);

@@ -10,6 +10,7 @@
 #include "server/platform/io/process_memory.h"
 #include "server/platform/logging/logging.h"
 #include "server/shard/gather_reports.h"
+#include "server/shard/memory/limit_room.h"
 #include "server/shard/peers/node_relay.h"
 #include "server/shard/shard.h"
 
@@ -96,6 +97,12 @@ void ShardServices::Observe(std::function<void(size_t, Observations&)> work,
 void ShardServices::ResetStats() {
   home_.Run([this] {
     node_.shards.OnAll([](Shard& shard) { shard.ResetStats(); });
+    const auto settle = [](Shard& shard) {
+      shard.clients().ForEach([](ClientSession& session) { session.SettleUsage(); });
+      return std::monostate();
+    };
+    node_.shards.Gather<std::monostate>(
+        0, settle, [this](const auto&) { node_.shards.shared().counters.usages.Reset(); });
     node_.shards.shared().lazy_free.ResetStats();
     for (std::atomic<uint64_t>& count : node_.shards.shared().counters.denials) count = 0;
     node_.shards.shared().scripts.library.ResetStats();
@@ -150,9 +157,9 @@ void ShardServices::GiveUp(std::vector<std::string> names, std::function<void(Gi
   });
 }
 
-void ShardServices::Drain(std::string name, Done answer) {
-  home_.Run([this, name, reply = home_.ReplyTo(std::move(answer))] {
-    node_.rebalancing.Drain(name, reply);
+void ShardServices::Drain(std::string name, Until until, Done answer) {
+  home_.Run([this, name, until, reply = home_.ReplyTo(std::move(answer))] {
+    node_.rebalancing.Drain(name, until, reply);
   });
 }
 
@@ -203,6 +210,10 @@ void ShardServices::AnswerOverview(const overview::Question& question, Answer an
 
 void ShardServices::DescribeCluster(std::function<void(overview::ClusterFacts)> answer) {
   home_.Call([this] { return node_.overview.DescribeCluster(); }, std::move(answer));
+}
+
+overview::MemoryLimit ShardServices::DescribeLimit() const {
+  return MemoryLimitOf(node_.shards[shard_].loop());
 }
 
 overview::Gauges ShardServices::OverviewGauges() const { return node_.overview.ReadGauges(); }

@@ -160,7 +160,7 @@ class ShardServices final : ConfigApi,
   void Forget(std::string name, Done answer) override;
   void GiveUp(std::vector<std::string> names, std::function<void(GivenUp)> answer) override;
   void Admit(Applicant applicant, Done answer) override;
-  void Drain(std::string name, Done answer) override;
+  void Drain(std::string name, Until until, Done answer) override;
   void Maintain(uint64_t seconds, Done answer) override;
   void Undrain(std::string name, Done answer) override;
   void Resize(const ResizeRequest& request, Done answer) override;
@@ -170,6 +170,7 @@ class ShardServices final : ConfigApi,
   void RebalanceStatus(Answer answer) override;
   void AnswerOverview(const overview::Question& question, Answer answer) override;
   void DescribeCluster(std::function<void(overview::ClusterFacts)> answer) override;
+  overview::MemoryLimit DescribeLimit() const override;
   overview::Gauges OverviewGauges() const override;
 
   const Parts node_;

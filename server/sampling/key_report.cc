@@ -98,6 +98,16 @@ struct CheckedFigures : base::FixedWidth {
 
 }  // namespace
 
+// Between two sizes it interpolates. Without any memory, all reads miss.
+double MissEstimate::MissesAt(double size) const {
+  const auto above =
+      static_cast<size_t>(std::ranges::lower_bound(kSizeFactors, size) - kSizeFactors.begin());
+  if (above == kSizeFactors.size()) return misses_at.back();
+  const double low = above == 0 ? 0 : kSizeFactors[above - 1];
+  return std::lerp(above == 0 ? lookups : misses_at[above - 1], misses_at[above],
+                   (size - low) / (kSizeFactors[above] - low));
+}
+
 void KeyReport::Add(const KeyReport& other) {
   misses.lookups += other.misses.lookups;
   misses.misses += other.misses.misses;

@@ -39,6 +39,7 @@ struct MissEstimate {
   std::array<double, kSizeFactors.size()> misses_at = {};
 
   bool has_curve() const { return sampled > 0 && lookups > 0; }
+  double MissesAt(double size) const;  // For any multiple of the present size.
 
   static auto Fields(auto& self) {
     return std::tie(self.lookups, self.misses, self.sampled, self.bytes, self.misses_at);

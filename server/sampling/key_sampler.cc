@@ -240,7 +240,7 @@ void KeySampler::StopTracking() {
 
 void KeySampler::AddRecentPrefixes(KeyReport& report) {
   TopNames stored(2 * KeyReport::kRowsMax);
-  const size_t taken = survey_.Sample(
+  const size_t taken = survey_.SampleForSizes(
       sampled_keys_max_, wall_ms_, [&](const storage::ItemHead& item, double weight) {
         const double bytes = weight * static_cast<double>(item.full_bytes());
         Tally& tally = stored.Add(0, prefixes_.PrefixOf(item.key()), bytes);
@@ -259,11 +259,12 @@ void KeySampler::AddConfiguredPrefixes(KeyReport& report, const KeySurvey::Total
     report.prefixes.front().bytes = static_cast<double>(totals.item_bytes);
     return;
   }
-  survey_.Sample(sampled_keys_max_, wall_ms_, [&](const storage::ItemHead& item, double weight) {
-    Tally& tally = report.prefixes[prefixes_.TotalOf(item.key())];
-    tally.keys += weight;
-    tally.bytes += weight * static_cast<double>(item.full_bytes());
-  });
+  survey_.SampleForSizes(sampled_keys_max_, wall_ms_,
+                         [&](const storage::ItemHead& item, double weight) {
+                           Tally& tally = report.prefixes[prefixes_.TotalOf(item.key())];
+                           tally.keys += weight;
+                           tally.bytes += weight * static_cast<double>(item.full_bytes());
+                         });
 }
 
 // KeyReport::Add joins and orders the rows.

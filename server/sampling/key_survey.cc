@@ -1,6 +1,7 @@
 #include "server/sampling/key_survey.h"
 
 #include <algorithm>
+#include <unordered_set>
 
 #include "base/random.h"
 #include "server/sampling/top_names.h"
@@ -51,6 +52,26 @@ size_t KeySurvey::Sample(size_t count, int64_t now_ms, ItemVisitor visit) {
     }
   });
   return taken;
+}
+
+size_t KeySurvey::SampleForSizes(size_t count, int64_t now_ms, ItemVisitor visit) {
+  constexpr size_t kLargeBytes = 16 << 10;  // Commands report the writes of such keys.
+  Walk(count);
+  std::unordered_set<const storage::ItemHead*> largest;
+  keyspaces_([&](const storage::Keyspace& keyspace) {
+    for (const Candidate& candidate : candidates_) {
+      if (candidate.hash_seed != keyspace.hash_seed()) continue;
+      const storage::ItemHead* item = FindByHash(keyspace, candidate.tally, candidate.hash);
+      if (item == nullptr || item->full_bytes() < kLargeBytes || !IsVisible(*item, now_ms) ||
+          keyspace.IsForeign(item->key()))
+        continue;
+      largest.insert(item);
+      visit(*item, 1);
+    }
+  });
+  return Sample(count, now_ms, [&](const storage::ItemHead& item, double weight) {
+    if (!largest.contains(&item)) visit(item, weight);
+  });
 }
 
 // Neighbours in the order of hashes are a random sample.

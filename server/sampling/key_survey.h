@@ -36,6 +36,9 @@ class KeySurvey {
   // Inspects about `count` keys, and visits those that clients can see. Returns how many it took,
   // without hidden items.
   size_t Sample(size_t count, int64_t now_ms, ItemVisitor visit);
+  // The same for sums of sizes. One large key in a sample would stand for many, so the remembered
+  // large keys are all visited instead, and stand for themselves.
+  size_t SampleForSizes(size_t count, int64_t now_ms, ItemVisitor visit);
   // Inspects the next `count` keys of a walk over all of them.
   void Walk(size_t count);
 

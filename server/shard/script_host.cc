@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "server/commands/observing/auditing.h"
 #include "server/platform/logging/logging.h"
 
 namespace server {
@@ -141,6 +142,16 @@ void ScriptHost::OnEnded() {
 }
 
 void ScriptHost::OnDenied(acl::Denial denial) {
+  const Command* const command =
+      denial.reason == acl::Denied::kCommand ? FindCommand(denial.object) : nullptr;
+  if (command != nullptr && IsAudited(*command)) {
+    const std::string_view args[] = {command->name};
+    AuditEntry entry = commands::AuditEntryOf(context_.state, nullptr, *command, args);
+    entry.kind = AuditEntry::kRefusal;
+    entry.user = denial.user.substr(0, UserUsages::kNameBytesMax);
+    entry.outcome = "NOPERM";
+    context_.state.counters.audit.Add(std::move(entry));
+  }
   denial.at_ms = context_.services.wall_ms();
   ++context_.state.counters.denials[static_cast<size_t>(denial.reason)];
   context_.services.users.Note(std::move(denial));

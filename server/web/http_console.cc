@@ -34,6 +34,27 @@ std::string RefusalOfPipeline(const console::Commands& pipeline, const CommandNa
   return {};
 }
 
+// A real attempt would leave an entry in ACL LOG, and ACL DRYRUN is only for administrators.
+std::string DryRun(const console::Commands& pipeline, const ShardState& state,
+                   const console::RunHead& head) {
+  const acl::UserPtr user =
+      head.login ? state.users->Find(head.login->user) : state.users->default_user();
+  std::string replies;
+  for (const std::vector<std::string>& words : pipeline) {
+    const std::vector<std::string_view> args(words.begin(), words.end());
+    const Command* const command = state.command_names.Resolve(args);
+    const bool may_send =
+        user != nullptr &&
+        RefusalOfPipeline({words}, state.command_names, state.settings->http_console_data)
+            .empty() &&
+        (ArityFits(*command, args.size())
+             ? CheckAccess(*user, *command, args).denied == acl::Denied::kNo
+             : MayRunOnSomeKey(*user, *command));
+    replies += may_send ? "#t\r\n" : "#f\r\n";
+  }
+  return replies;
+}
+
 std::string CurrentNameOf(std::string_view original, const CommandNames& names) {
   const std::string_view renamed = names.NewNameOf(original);
   return std::string(renamed.empty() ? original : renamed);
@@ -110,17 +131,17 @@ void HttpServer::OnConsole(HttpConnection& client, http::Request request, Answer
     client.commands().reset();
     answer(std::move(response));
   };
-  OpenForConsole(client, std::move(opening), std::move(request.body), std::move(finish));
+  OpenForConsole(client, std::move(opening), std::move(request), std::move(finish));
 }
 
 // Sends the opening commands one by one. After a failed login or SELECT, the page's commands would
 // run as another user or in another database.
-void HttpServer::OpenForConsole(HttpConnection& client, console::Commands opening, std::string body,
-                                Answer answer) {
-  if (opening.empty()) return RunForConsole(client, body, std::move(answer));
+void HttpServer::OpenForConsole(HttpConnection& client, console::Commands opening,
+                                http::Request request, Answer answer) {
+  if (opening.empty()) return RunForConsole(client, request, std::move(answer));
   const console::Commands first = {std::move(opening.front())};
   opening.erase(opening.begin());
-  auto next = [this, &client, opening = std::move(opening), body = std::move(body),
+  auto next = [this, &client, opening = std::move(opening), request = std::move(request),
                answer = std::move(answer)](console::ReplyCutter::State state,
                                            const std::string& reply) mutable {
     if (state != console::ReplyCutter::State::kDone) {
@@ -130,23 +151,30 @@ void HttpServer::OpenForConsole(HttpConnection& client, console::Commands openin
       const int status = reply.starts_with("-WRONGPASS") ? 401 : 403;
       return answer(http::TextResponse(status, reply.substr(1, reply.size() - 3)));
     }
-    OpenForConsole(client, std::move(opening), std::move(body), std::move(answer));
+    OpenForConsole(client, std::move(opening), std::move(request), std::move(answer));
   };
   client.commands()->Relay(first, std::move(next));
 }
 
-void HttpServer::RunForConsole(HttpConnection& client, std::string_view body, Answer answer) {
-  const auto pipeline = console::ParseCommands(body);
+void HttpServer::RunForConsole(HttpConnection& client, const http::Request& request,
+                               Answer answer) {
+  const auto pipeline = console::ParseCommands(request.body);
   if (!pipeline) return answer(http::TextResponse(pipeline.error().status, pipeline.error().what));
   const bool shows_data = home_.settings().http_console_data;
-  const std::string refusal = RefusalOfPipeline(*pipeline, home_.state().command_names, shows_data);
-  if (!refusal.empty()) return answer(http::TextResponse(403, refusal));
+  const console::RunHead head = *console::ParseRunHead(request);
+  if (!head.is_dry_run) {
+    const std::string refusal =
+        RefusalOfPipeline(*pipeline, home_.state().command_names, shows_data);
+    if (!refusal.empty()) return answer(http::TextResponse(403, refusal));
+  }
   auto done = [shows_data, answer = std::move(answer)](console::ReplyCutter::State state,
                                                        std::string replies) {
     http::Response response = ResponseForReplies(state, std::move(replies));
     response.headers.push_back({"X-Console-Data", shows_data ? "yes" : "no"});
     answer(std::move(response));
   };
+  if (head.is_dry_run)
+    return done(console::ReplyCutter::State::kDone, DryRun(*pipeline, home_.state(), head));
   if (pipeline->empty()) return done(console::ReplyCutter::State::kDone, {});
   client.commands()->Relay(*pipeline, std::move(done));
 }

@@ -2,6 +2,7 @@
 // http/protocol/key_request.h parses.
 #include "server/api/node_apis.h"
 #include "server/call/access.h"
+#include "server/commands/observing/auditing.h"
 #include "server/http/protocol/key_request.h"
 #include "server/http/protocol/target.h"
 #include "server/shard/shard_loop.h"
@@ -69,6 +70,7 @@ std::optional<http::Response> HttpServer::RefuseKeys(const HttpConnection& clien
   }
   if (!given && !open) return http::ErrorResponse("NOAUTH Authentication required.");
   if (given && users.Authenticate(given->user, given->password) == nullptr) {
+    commands::AuditRefusedLogin(home_.state(), {given->user, client.address(), "http"});
     return http::ErrorResponse("WRONGPASS invalid username-password pair or user is disabled.");
   }
   if (node_.stopping()) return ShuttingDown();

@@ -57,7 +57,8 @@ HttpServer::HttpServer(const NodeStatus& node, Probes& probes, ShardLoop& home, 
       local_clients_(home.events(), ports),
       answers_(home.events(), std::bind_front(&HttpServer::CanBufferAnswer, this)),
       bodies_(home.events(), std::bind_front(&HttpServer::CanBufferBody, this)),
-      tick_(home.events(), [this] { OnTick(); }) {
+      tick_(home.events(), [this] { OnTick(); }),
+      proxies_(home.events()) {
   events_.refuse = [this](HttpConnection& client, const http::Request& head) {
     if (!client.why_no_data().empty() && (console::IsConsolePath(head.path) || IsForKeys(head)))
       return std::optional(Refusal(403, std::string(client.why_no_data())));
@@ -94,10 +95,15 @@ bool HttpServer::Bind() {
 
 bool HttpServer::BindPort(int64_t port, bool encrypted) {
   std::string error;
+  const auto accept = [this, encrypted](Stream stream, ProxyGate::Client known) {
+    Accept(std::move(stream), std::move(known), encrypted);
+  };
   const bool bound = Listener::Bind(
       home_.events(), home_.settings().http_bind, {.number = static_cast<int>(port)},
-      [this, encrypted](Stream stream) { Accept(std::move(stream), encrypted); }, listeners_,
-      error);
+      [this, accept](Stream stream) {
+        proxies_.Pass(std::move(stream), home_.settings().proxy_protocol_from, accept);
+      },
+      listeners_, error);
   if (!bound) logging::Error("cannot listen on {} for HTTP", error);
   return bound;
 }
@@ -117,6 +123,7 @@ bool HttpServer::Listen() {
 bool HttpServer::Close() {
   std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
   if (!listeners_.empty()) return false;
+  proxies_.Clear();
   for (const auto& connection : connections_) connection->Leave(kIdleAtEndMs);
   EraseClosed();
   return connections_.empty();
@@ -144,7 +151,7 @@ std::string_view HttpServer::WhyNoData(const Stream& stream, bool encrypted) con
          "set";
 }
 
-void HttpServer::Accept(Stream stream, bool encrypted) {
+void HttpServer::Accept(Stream stream, ProxyGate::Client known, bool encrypted) {
   auto session = encrypted ? home_.tls()->AcceptClient() : nullptr;
   if (!EvictIfFull()) {
     if (session) return;  // A TLS client cannot get a response before its handshake.
@@ -153,8 +160,8 @@ void HttpServer::Accept(Stream stream, bool encrypted) {
     return SendAndForget(stream, text);
   }
   SetNoDelay(stream);
-  const HttpConnection::Client client{.from_here = IsFromLoopback(stream),
-                                      .address = PeerAddressOf(stream),
+  const HttpConnection::Client client{.from_here = known.is_local,
+                                      .address = std::move(known.address),
                                       .why_no_data = WhyNoData(stream, encrypted)};
   connections_.push_back(std::make_unique<HttpConnection>(
       home_.events(), ports_.clients(), std::move(stream), std::move(session), client, events_));

@@ -16,6 +16,7 @@
 #include "server/info/node_status.h"
 #include "server/info/probes.h"
 #include "server/platform/io/listener.h"
+#include "server/platform/io/proxy_gate.h"
 #include "server/platform/io/stream.h"
 #include "server/platform/io/timer.h"
 #include "server/web/http_connection.h"
@@ -53,7 +54,7 @@ class HttpServer {
   static const Route kRoutes[];
 
   bool BindPort(int64_t port, bool encrypted);
-  void Accept(Stream stream, bool encrypted);
+  void Accept(Stream stream, ProxyGate::Client known, bool encrypted);
   std::string_view WhyNoData(const Stream& stream, bool encrypted) const;
   void EraseClosed();
   void SendCorked();
@@ -88,9 +89,9 @@ class HttpServer {
   std::optional<http::Response> RefuseConsole(const HttpConnection& client,
                                               const http::Request& head) const;
   void OnConsole(HttpConnection& client, http::Request request, Answer unconfined);
-  void OpenForConsole(HttpConnection& client, console::Commands opening, std::string body,
+  void OpenForConsole(HttpConnection& client, console::Commands opening, http::Request request,
                       Answer answer);
-  void RunForConsole(HttpConnection& client, std::string_view body, Answer answer);
+  void RunForConsole(HttpConnection& client, const http::Request& request, Answer answer);
 
   // http_data.cc
   static bool IsForKeys(const http::Request& request);
@@ -120,6 +121,7 @@ class HttpServer {
   std::list<std::unique_ptr<HttpConnection>> connections_;
   std::vector<HttpConnection*> corked_;
   Timer tick_;
+  ProxyGate proxies_;
 };
 
 }  // namespace server

@@ -1,7 +1,5 @@
 #include "storage/disk/small_file.h"
 
-#include "storage/disk/file.h"
-
 namespace storage {
 
 std::string ReadSmallFile(const std::string& path) {
@@ -14,6 +12,16 @@ Status WriteSmallFile(const std::string& path, const std::string& text) {
   if (!file) return std::unexpected(file.error());
   if (Status status = (*file)->WriteAt(0, text); !status) return status;
   return (*file)->SyncData();
+}
+
+Status ReplacePrivateFile(Disk& disk, const std::string& path, std::string_view bytes) {
+  const std::string temporary = path + ".tmp";
+  SystemDisk().MakePrivate(temporary, Disk::IfAbsent::kCreate);
+  const auto file = disk.CreatePreallocated(temporary, bytes.size());
+  if (!file) return std::unexpected(file.error());
+  if (Status status = (*file)->WriteAt(0, bytes); !status) return status;
+  if (Status status = (*file)->SyncData(); !status) return status;
+  return disk.Rename(temporary, path);
 }
 
 }  // namespace storage

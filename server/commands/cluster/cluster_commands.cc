@@ -1,6 +1,8 @@
 #include "server/commands/cluster/cluster_commands.h"
 
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ascii.h"
@@ -11,24 +13,11 @@
 #include "server/call/replies.h"
 #include "server/commands/cluster/cluster_view.h"
 #include "server/commands/docs/help.h"
+#include "server/commands/overview/node_names.h"
 #include "server/platform/config/settings.h"
 
 namespace server::commands {
 namespace {
-
-const ClusterNode* FindByName(const Topology& topology, std::string_view name) {
-  for (const ClusterNode& node : topology.nodes) {
-    if (node.name == name) return &node;
-  }
-  return nullptr;
-}
-
-// False after an error reply.
-bool NamesNode(SessionCall& call, std::string_view name) {
-  if (FindByName(*call.node.topology(), name) != nullptr) return true;
-  call.reply.Error("ERR Unknown node " + Excerpt(name));
-  return false;
-}
 
 // Decides cluster_state.
 bool IsUp(const Topology& topology, const SlotCounts& counts, bool full_coverage) {
@@ -152,13 +141,13 @@ void ClusterLinks(SessionCall& call) {
 
 // Every node is a master, so there are no replicas to list. CLUSTER SLOTS shows the followers.
 void ClusterReplicas(SessionCall& call) {
-  if (!RequireCluster(call) || !NamesNode(call, call.args[2])) return;
+  if (!RequireCluster(call) || !overview::FindNamedNode(call, call.args[2])) return;
   call.reply.Array(0);
 }
 
 // Each node detects failures on its own and sends no failure reports.
 void ClusterCountFailureReports(SessionCall& call) {
-  if (!RequireCluster(call) || !NamesNode(call, call.args[2])) return;
+  if (!RequireCluster(call) || !overview::FindNamedNode(call, call.args[2])) return;
   call.reply.Integer(0);
 }
 
@@ -178,8 +167,8 @@ void ClusterPlacementIsOurs(SessionCall& call) {
 void ClusterFailover(SessionCall& call) {
   if (!RequireCluster(call)) return;
   call.reply.Error(
-      "ERR CLUSTER FAILOVER is not supported: Raft elects the leader of every partition by itself, "
-      "and SHUTDOWN hands leadership over first");
+      "ERR CLUSTER FAILOVER is not supported: Raft elects the leader of every partition by itself; "
+      "FAILOVER makes a node hand its partitions over");
 }
 
 // The node's replicas move to other nodes first. Unlike in Redis, the command therefore takes a
@@ -190,16 +179,19 @@ void ClusterForget(SessionCall& call) {
     if (!base::EqualsIgnoreCase(call.args.back(), "force")) {
       return call.reply.Error("ERR syntax error, try CLUSTER FORGET node-id [node-id ...] FORCE");
     }
-    return call.node.membership.GiveUp(
-        {call.args.begin() + 2, call.args.end() - 1},
-        [answer = call.session.Defer()](const MembershipApi::GivenUp& result) {
-          answer(result.error.empty() ? "+OK " + result.loss + "\r\n"
-                                      : OkOrErrorReply(result.error));
-        });
+    std::vector<std::string> ids;
+    for (const std::string_view name : call.args.subspan(2, call.args.size() - 3)) {
+      std::optional<std::string> id = overview::IdOfNamedNode(call, name);
+      if (!id) return;
+      ids.push_back(std::move(*id));
+    }
+    return call.node.membership.GiveUp(std::move(ids), [answer = call.session.Defer()](
+                                                           const MembershipApi::GivenUp& result) {
+      answer(result.error.empty() ? "+OK " + result.loss + "\r\n" : OkOrErrorReply(result.error));
+    });
   }
-  call.node.membership.Forget(
-      std::string(call.args[2]),
-      [answer = call.session.Defer()](const std::string& error) { answer(OkOrErrorReply(error)); });
+  if (const auto id = overview::IdOfNamedNode(call, call.args[2]))
+    call.node.membership.Forget(*id, OkOrError(call));
 }
 
 void ClusterMaintenance(SessionCall& call) {
@@ -226,12 +218,20 @@ void ClusterAdmit(SessionCall& call) {
 // Replies once the node holds no replica. It stays a member until CLUSTER FORGET removes it.
 void ClusterDrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.membership.Drain(std::string(call.args[2]), OkOrError(call));
+  const bool waits = call.args.size() == 3;
+  if (!waits && (call.args.size() > 4 || !base::EqualsIgnoreCase(call.args[3], "nowait")))
+    return call.reply.Error("ERR syntax error, try CLUSTER DRAIN node-id [NOWAIT]");
+  if (const auto id = overview::IdOfNamedNode(call, call.args[2])) {
+    call.node.membership.Drain(
+        *id, waits ? MembershipApi::Until::kDrained : MembershipApi::Until::kBegun,
+        OkOrError(call));
+  }
 }
 
 void ClusterUndrain(SessionCall& call) {
   if (!RequireCluster(call)) return;
-  call.node.membership.Undrain(std::string(call.args[2]), OkOrError(call));
+  if (const auto id = overview::IdOfNamedNode(call, call.args[2]))
+    call.node.membership.Undrain(*id, OkOrError(call));
 }
 
 // These three reply once the registry has the request. The data moves afterwards.

@@ -89,7 +89,8 @@ bool RangeScan::NamesSlot(uint64_t cursor) {
          ((cursor & kCursorIsChecked) != 0 && (cursor & kCursorSlotMask) != 0);
 }
 
-std::optional<uint64_t> RangeScan::Accept(std::string_view reply, CountedBulks& keys) const {
+std::optional<uint64_t> RangeScan::Accept(
+    std::string_view reply, base::FunctionRef<void(std::string_view key)> take) const {
   constexpr std::string_view kPair = "*2\r\n";
   if (!reply.starts_with(kPair)) return std::nullopt;
   reply.remove_prefix(kPair.size());
@@ -98,9 +99,14 @@ std::optional<uint64_t> RangeScan::Accept(std::string_view reply, CountedBulks& 
   while (!reply.empty()) {
     const std::string_view key = TakeScanBulk(reply);
     const uint16_t slot = map_.SlotOf(key);
-    if (slot >= slots_.first && slot <= slots_.last) keys.Add(key);
+    if (slot >= slots_.first && slot <= slots_.last) take(key);
   }
   return Salted(next);
+}
+
+double RangeScan::ShareBefore(uint64_t position) const {
+  const double of_range = static_cast<double>(position) / 0x1p53;
+  return (slots_.first + of_range * static_cast<double>(slots_.size())) / discovery::kSlots;
 }
 
 std::string ScanReply(std::string_view cursor, const CountedBulks& keys) {

@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "discovery/partition_map.h"
 #include "server/commands/scan_options.h"
 #include "storage/keyspace/keyspace.h"
@@ -46,7 +47,13 @@ class RangeScan {
 
   // Takes the partition's reply to SCAN, and adds the keys of these slots to `keys`. Returns the
   // next position, 0 at the end, or nullopt if the reply is an error.
-  std::optional<uint64_t> Accept(std::string_view reply, CountedBulks& keys) const;
+  std::optional<uint64_t> Accept(std::string_view reply, CountedBulks& keys) const {
+    return Accept(reply, [&keys](std::string_view key) { keys.Add(key); });
+  }
+  std::optional<uint64_t> Accept(std::string_view reply,
+                                 base::FunctionRef<void(std::string_view key)> take) const;
+  // The share of all slots, and so of the keys, that a scan has passed at this position.
+  double ShareBefore(uint64_t position) const;
 
  private:
   uint64_t Salted(uint64_t cursor) const;

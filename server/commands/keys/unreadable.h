@@ -12,7 +12,8 @@ void UnreadableKeys(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kUnreadableSubcommands[] = {
-    {"unreadable|delete", 2, kWrite | kAdmin | kNoMulti | kNoScript, {}, nullptr, UnreadableDelete,
+    {"unreadable|delete", 2, kWrite | kAdmin | kNoMulti | kNoScript | Verb::kAdminister,
+     {}, nullptr, UnreadableDelete,
      "server", "", "Deletes the keys whose values cannot be read"},
     {"unreadable|help", 2, kLoading | kStale, {}, nullptr, Help,
      "server", "", "Lists the subcommands"},

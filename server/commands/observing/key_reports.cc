@@ -17,6 +17,7 @@
 #include "server/call/numbers.h"
 #include "server/commands/observing/gather_keys.h"
 #include "server/commands/observing/memory.h"
+#include "server/commands/overview/overview_api.h"
 #include "server/platform/config/settings.h"
 
 namespace server::commands {
@@ -293,25 +294,53 @@ void ChangeTracking(SessionCall& call, TrackingAction action, TrackingDecision d
                   });
 }
 
+// The other nodes are taken to be like this one.
+void WriteLimitCurve(const MissEstimate& estimate, const overview::MemoryLimit& limit,
+                     std::string_view ratio, resp::Writer& reply) {
+  reply.Bulk("limit");
+  if (limit.setting.empty() || !estimate.has_curve()) return reply.Null();
+  reply.Map(4);
+  reply.Bulk("setting");
+  reply.Bulk(limit.setting);
+  WriteFigure("bytes", static_cast<double>(limit.bytes), reply);
+  WriteFigure("may-begin-compressing", limit.may_begin_compressing ? 1 : 0, reply);
+  reply.Bulk("curve");
+  reply.Array(kSizeFactors.size());
+  for (size_t i = 0; i < kSizeFactors.size(); ++i) {
+    reply.Map(3);
+    WriteRatio("size", kSizeFactors[i], 1, reply);
+    WriteFigure("bytes", kSizeFactors[i] * static_cast<double>(limit.bytes), reply);
+    WriteRatio(ratio, estimate.MissesAt(limit.room[i]), estimate.lookups, reply);
+  }
+}
+
 void ReportCurve(SessionCall& call, Topic topic, std::string_view ratio) {
   if (RefuseIfSizesAreHidden(call)) return;
-  ReplyWithKeyReport(call, topic, [ratio](const ClusterKeyReport& report, resp::Writer& reply) {
-    const MissEstimate& estimate = report.sum.misses;
-    BeginKeyReport(report, 5, reply);
-    WriteFigure("lookups", estimate.lookups, reply);
-    WriteFigure("sampled-lookups", estimate.sampled, reply);
-    WriteFigure("bytes", estimate.bytes, reply);
-    WriteRatio(ratio, estimate.misses, estimate.lookups, reply);
-    reply.Bulk("curve");
-    const size_t points = estimate.has_curve() ? kSizeFactors.size() : 0;
-    reply.Array(points);
-    for (size_t i = 0; i < points; ++i) {
-      reply.Map(3);
-      WriteRatio("size", kSizeFactors[i], 1, reply);
-      WriteFigure("bytes", kSizeFactors[i] * estimate.bytes, reply);
-      WriteRatio(ratio, estimate.misses_at[i], estimate.lookups, reply);
-    }
-  });
+  // With tiering, memory decides what is read from disk, and not what misses.
+  const bool is_tiered = call.node.settings().tiering == TieringMode::kYes;
+  const bool is_over_memory =
+      call.node.overviews != nullptr && is_tiered == (topic == Topic::kDisk);
+  const overview::MemoryLimit limit =
+      is_over_memory ? call.node.overviews->DescribeLimit() : overview::MemoryLimit();
+  ReplyWithKeyReport(call, topic,
+                     [ratio, limit](const ClusterKeyReport& report, resp::Writer& reply) {
+                       const MissEstimate& estimate = report.sum.misses;
+                       BeginKeyReport(report, 6, reply);
+                       WriteFigure("lookups", estimate.lookups, reply);
+                       WriteFigure("sampled-lookups", estimate.sampled, reply);
+                       WriteFigure("bytes", estimate.bytes, reply);
+                       WriteRatio(ratio, estimate.misses, estimate.lookups, reply);
+                       reply.Bulk("curve");
+                       const size_t points = estimate.has_curve() ? kSizeFactors.size() : 0;
+                       reply.Array(points);
+                       for (size_t i = 0; i < points; ++i) {
+                         reply.Map(3);
+                         WriteRatio("size", kSizeFactors[i], 1, reply);
+                         WriteFigure("bytes", kSizeFactors[i] * estimate.bytes, reply);
+                         WriteRatio(ratio, estimate.misses_at[i], estimate.lookups, reply);
+                       }
+                       WriteLimitCurve(estimate, limit, ratio, reply);
+                     });
 }
 
 }  // namespace

@@ -67,6 +67,7 @@ struct LoggedCommand {
   std::vector<std::string> args;
   std::string address;      // The client's.
   std::string client_name;  // CLIENT SETNAME
+  std::string user = {};
 };
 
 using CommandLog = std::deque<LoggedCommand>;  // Newest first.

@@ -1,25 +1,16 @@
 #include "server/commands/observing/secrets.h"
 
-#include <algorithm>
-
 #include "server/call/command_names.h"
 #include "server/call/numbers.h"
+#include "server/platform/config/secrets.h"
 
 namespace server::commands {
-namespace {
 
-constexpr std::string_view kHidden = "(redacted)";
-
+// Redis hides the name of a replica's user too.
 bool IsSecretSetting(std::string_view name) {
-  static constexpr std::string_view kSecret[] = {
-      "requirepass",         "masterauth",  "cluster-secret",    "masteruser",
-      "primaryauth",         "primaryuser", "tls-key-file-pass", "tls-client-key-file-pass",
-      "sentinel-requirepass"};
-  return std::any_of(std::begin(kSecret), std::end(kSecret),
-                     [&](std::string_view secret) { return EqualsIgnoreCase(name, secret); });
+  return NamesSecret(name) || EqualsIgnoreCase(name, "masteruser") ||
+         EqualsIgnoreCase(name, "primaryuser");
 }
-
-}  // namespace
 
 std::vector<std::string_view> HideSecrets(const Command& command,
                                           std::span<const std::string_view> args) {
@@ -29,7 +20,7 @@ std::vector<std::string_view> HideSecrets(const Command& command,
     return index < args.size() && EqualsIgnoreCase(args[index], word);
   };
   const auto hide = [&](size_t first, size_t count) {
-    for (size_t i = first; i < shown.size() && i - first < count; ++i) shown[i] = kHidden;
+    for (size_t i = first; i < shown.size() && i - first < count; ++i) shown[i] = kRedacted;
   };
   if (name == "auth") hide(1, SIZE_MAX);
   if (name == "acl" && is(1, "setuser")) hide(2, SIZE_MAX);
@@ -39,8 +30,8 @@ std::vector<std::string_view> HideSecrets(const Command& command,
       if (is(i, "auth2")) hide(i + 1, 2);
     }
   }
-  if (name == "config" && (is(1, "set") || is(1, "setlocal"))) {
-    for (size_t i = 2; i + 1 < args.size(); i += 2) {
+  if (name == "config" && (is(1, "set") || is(1, "setlocal") || is(1, "setnode"))) {
+    for (size_t i = is(1, "setnode") ? 3 : 2; i + 1 < args.size(); i += 2) {
       if (IsSecretSetting(args[i])) hide(i + 1, 1);
     }
   }

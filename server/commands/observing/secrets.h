@@ -11,6 +11,10 @@ struct Command;
 
 namespace server::commands {
 
+inline constexpr std::string_view kRedacted = "(redacted)";
+
+bool IsSecretSetting(std::string_view name);
+
 // args[0] may differ from the command's name if the command was renamed.
 std::vector<std::string_view> HideSecrets(const Command& command,
                                           std::span<const std::string_view> args);

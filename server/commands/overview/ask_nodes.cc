@@ -1,61 +1,67 @@
 #include "server/commands/overview/ask_nodes.h"
 
 #include <algorithm>
-#include <atomic>
 #include <memory>
+#include <ranges>
 #include <utility>
 
 #include "server/call/errors.h"
 #include "server/commands/observing/observations.h"
 #include "server/commands/overview/overview.h"
-#include "server/commands/session/client_description.h"
+#include "server/commands/overview/overview_audit.h"
+#include "server/commands/overview/overview_clients.h"
+#include "server/commands/overview/overview_settings.h"
 #include "server/platform/config/settings.h"
 
 namespace server {
 namespace overview {
 namespace {
 
-using OnAnswer = std::function<void(std::string)>;
-
 void ListSlowCommands(Services& services, uint64_t count, const OnAnswer& done) {
-  auto parts = std::make_shared<std::vector<std::vector<SlowCommand>>>(services.state.shards);
+  count = std::min(count, static_cast<uint64_t>(services.settings().slowlog_max_len));
+  auto parts = std::make_shared<std::vector<CommandLog>>(services.state.shards);
   services.reports.Observe(
       [parts, count](size_t shard, Observations& own) {
-        for (const LoggedCommand& each : own.logs[kSlowLog]) {
-          if ((*parts)[shard].size() == count) break;
-          (*parts)[shard].push_back({each.id, static_cast<uint64_t>(each.at_s), each.value,
-                                     each.args, each.address, each.client_name});
-        }
+        (*parts)[shard].append_range(own.logs[kSlowLog] | std::views::take(count));
       },
       [parts, count, done] {
-        std::vector<SlowCommand> all;
-        for (const auto& part : *parts) all.insert(all.end(), part.begin(), part.end());
-        std::ranges::sort(all, std::ranges::greater(), &SlowCommand::id);
-        if (all.size() > count) all.resize(count);
-        done(Pack(all));
-      });
-}
-
-void ListClients(Services& services, uint64_t count, const OnAnswer& done) {
-  auto total = std::make_shared<std::atomic<uint64_t>>(0);
-  services.clients.ForEachSession(
-      [total, count, now_ms = services.wall_ms()](Session& session, std::string& out) {
-        if ((*total)++ >= count) return;
-        commands::DescribeClient(session, now_ms, out);
-        out += '\n';
-      },
-      [total, done](std::string lines) {
-        done(Pack(ClientLines{*total, std::move(lines)}));
+        std::vector<LoggedCommand> all(std::from_range, *parts | std::views::join);
+        std::ranges::sort(all, std::ranges::greater(), &LoggedCommand::id);
+        SlowCommands slow;
+        for (const LoggedCommand& each : all | std::views::take(count)) {
+          slow.commands.push_back({each.id, static_cast<uint64_t>(each.at_s), each.value, each.args,
+                                   each.address, each.client_name});
+          slow.users.push_back(each.user);
+        }
+        done(Pack(slow));
       });
 }
 
 void AnswerHere(Services& services, const Question& question, const OnAnswer& done) {
-  if (question.topic == Question::kSlowLog) {
-    const auto kept = static_cast<uint64_t>(services.settings().slowlog_max_len);
-    return ListSlowCommands(services, std::min(question.number, kept), done);
+  const bool is_for_other =
+      question.node != raft::kNobody && question.node != services.topology()->self;
+  if (is_for_other && question.topic != Question::kHandOver) return done("");
+  switch (question.topic) {
+    case Question::kSlowLog:
+      return ListSlowCommands(services, question.number, done);
+    case Question::kClients:
+      return ListBusiestClients(services, question, done);
+    case Question::kUsers:
+      return done(Pack(services.state.counters.usages.Read(UserUsages::Since::kReset)));
+    case Question::kCloseClient:
+      return CloseClientHere(services, question, done);
+    case Question::kAudit:
+      return done(ListAuditEntries(services, question));
+    case Question::kTakeAudit:
+      TakeAuditEntries(services, question);
+      return done("");
+    case Question::kSettings:
+      return done(ListSettingValues(services.settings()));
+    case Question::kSetHere:
+      return SetHere(services, question, done);
+    default:
+      return services.overviews->AnswerOverview(question, done);
   }
-  if (question.topic == Question::kClients) return ListClients(services, question.number, done);
-  services.overviews->AnswerOverview(question, done);
 }
 
 }  // namespace
@@ -67,8 +73,13 @@ void AskNodes(Services& services, const Question& question, std::function<void(A
       all[self] = own;
       done(std::move(all));
     };
-    AskPeers(services, {"overview.node", Pack(question)}, add_own);
+    AskOtherNodes(services, question, add_own);
   });
+}
+
+void AskOtherNodes(Services& services, const Question& question,
+                   const std::function<void(Answers)>& done) {
+  AskPeers(services, {"overview.node", Pack(question)}, done);
 }
 
 }  // namespace overview
@@ -77,7 +88,7 @@ void AskNodes(Services& services, const Question& question, std::function<void(A
 void commands::OverviewOfNode(SessionCall& call) {
   using overview::Question;
   const std::optional<Question> question = overview::Unpack<Question>(call.args[1]);
-  if (!question || question->topic > Question::kHandOver)
+  if (!question || question->topic > Question::kCloseClient)
     return call.reply.Error(kNotUpgradedError);
   const auto reply = [answer = call.session.Defer(), self = call.node.topology()->self](
                          const std::string& packed) { answer(PeerAnswerOf(self, packed)); };

@@ -27,17 +27,20 @@ struct SlowCommand {
   }
 };
 
-struct ClientLines {
-  uint64_t total = 0;
-  std::string lines;  // As in CLIENT LIST, for at most as many clients as were asked for.
+struct SlowCommands {
+  std::vector<SlowCommand> commands;
+  std::vector<std::string> users;  // One for each command.
 
-  static auto Fields(auto& self) { return std::tie(self.total, self.lines); }
+  static auto Fields(auto& self) { return std::tie(self.commands, base::kMayEnd, self.users); }
 };
 
+using OnAnswer = std::function<void(std::string packed)>;
 using Answers = NodeAnswers;  // Packed.
 
 // `done` runs on the calling shard. A peer that is silent for two seconds is left out.
 // services.overviews must not be null.
 void AskNodes(Services& services, const Question& question, std::function<void(Answers)> done);
+void AskOtherNodes(Services& services, const Question& question,
+                   const std::function<void(Answers)>& done);
 
 }  // namespace server::overview

@@ -173,6 +173,16 @@ std::string Filled(std::string_view pattern, const std::string& value) {
   return text;
 }
 
+// For partitions without a majority. It follows "start" or "Start".
+std::string RemedyForLostMajority(const Status& status) {
+  if (!status.heals_with_misses) {
+    return "the missing nodes, or run loomcache-admin recover if their disks are gone for good, "
+           "which may lose the latest writes.";
+  }
+  return "the missing nodes or run loomcache-admin recover, but expect either to empty the cache: "
+         "it is sure to keep its keys only if the missing nodes still run, and reconnect.";
+}
+
 void AddNodeFindings(const Status& status, std::vector<Finding>& findings) {
   for (const NodeRule& rule : kNodeRules) {
     std::vector<size_t> nodes;
@@ -185,9 +195,11 @@ void AddNodeFindings(const Status& status, std::vector<Finding>& findings) {
     if (nodes.empty()) continue;
     const bool many = nodes.size() > 1 && !rule.text_for_many.empty();
     const std::string list = Listed(rule.text.starts_with('%') ? "Node" : "node", names);
-    findings.push_back({rule.code, rule.severity,
-                        Filled(many ? rule.text_for_many : rule.text, list),
-                        Filled(rule.remedy, names.front()), std::move(nodes)});
+    const bool needs_all = !status.has_majority && std::string_view(rule.code) == "node-down";
+    findings.push_back(
+        {rule.code, rule.severity, Filled(many ? rule.text_for_many : rule.text, list),
+         needs_all ? "Start " + RemedyForLostMajority(status) : Filled(rule.remedy, names.front()),
+         std::move(nodes)});
   }
 }
 
@@ -274,13 +286,13 @@ void AddPartitionFindings(const Status& status, std::vector<Finding>& findings) 
     }
   }
   if (!leaderless.empty()) {
-    findings.push_back({"no-leader",
-                        Severity::kCritical,
-                        "No leader serves the keys of " + Listed("partition", leaderless) + ".",
-                        "Wait a few seconds for an election, then start the missing nodes, or run "
-                        "loomcache-admin recover if their disks are gone for good.",
-                        {},
-                        leaderless});
+    findings.push_back(
+        {"no-leader",
+         Severity::kCritical,
+         "No leader serves the keys of " + Listed("partition", leaderless) + ".",
+         "Wait a few seconds for an election, then start " + RemedyForLostMajority(status),
+         {},
+         leaderless});
   }
   if (!lacking.empty()) {
     // A cluster that grows from one node may stay at that size on purpose.
@@ -337,6 +349,13 @@ void AddZoneFindings(const Status& status, std::vector<Finding>& findings) {
                       exposed});
 }
 
+// Empty unless it was within the last hour.
+std::string WhenFlushed(const Status& status) {
+  const uint64_t age_ms = status.now_ms - std::min(status.now_ms, status.flushed_ms);
+  if (status.flushed_ms == 0 || age_ms >= kHourMs) return "";
+  return age_ms < 60'000 ? "just now" : Counted(age_ms / 60'000, "minute") + " ago";
+}
+
 void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
   const ClusterFacts& cluster = status.cluster;
   std::set<std::string> versions;
@@ -385,6 +404,10 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
                         "Missing replicas are not rebuilt during maintenance.",
                         "Send CLUSTER MAINTENANCE OFF when the work is done."});
   }
+  if (const std::string when = WhenFlushed(status); !when.empty()) {
+    findings.push_back({"flushed", Severity::kInfo, "A client flushed keys " + when + ".",
+                        "Run loomcache-admin audit to see who did."});
+  }
   if (!cluster.backup && !status.is_cache) {
     findings.push_back({"no-backup", Severity::kInfo, "No backup has been recorded.",
                         "Run loomcache-admin backup FILE."});
@@ -414,8 +437,7 @@ std::vector<Finding> FindingsOf(const Status& status) {
     findings.push_back({"no-majority", Severity::kCritical,
                         "The cluster has no majority, since only " + std::to_string(up) + " of " +
                             Counted(status.nodes.size(), "node") + " can be reached.",
-                        "Start the missing nodes, or run loomcache-admin recover if their disks "
-                        "are gone for good."});
+                        "Start " + RemedyForLostMajority(status)});
   }
   AddNodeFindings(status, findings);
   AddPartitionFindings(status, findings);
@@ -435,8 +457,11 @@ std::string SummaryOf(const Status& status, const std::vector<Finding>& findings
     const std::string verdict = status.cluster.losses.tolerated.empty()
                                     ? "All is well: "
                                     : "Serving after a loss of keys: ";
+    // Beside a loss, a flush would look like its cause.
+    const std::string flushed = status.cluster.losses.tolerated.empty() ? WhenFlushed(status) : "";
     return verdict + (status.clustered ? Counted(nodes, "node") : "the server") +
-           (nodes == 1 ? " holds " : " hold ") + Counted(status.keys, "key") + ".";
+           (nodes == 1 ? " holds " : " hold ") + Counted(status.keys, "key") +
+           (flushed.empty() ? "." : ", after a flush " + flushed + ".");
   }
   const Finding& worst = findings.front();
   return worst.text.substr(0, worst.text.size() - 1) + ": " +

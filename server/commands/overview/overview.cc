@@ -8,11 +8,10 @@
 #include "base/parse_number.h"
 #include "server/call/access.h"
 #include "server/call/replies.h"
-#include "server/commands/docs/command_doc.h"
 #include "server/commands/file_records.h"
 #include "server/commands/observing/memory.h"
 #include "server/commands/overview/ask_nodes.h"
-#include "server/commands/overview/map_reply.h"
+#include "server/commands/overview/gathered.h"
 #include "server/commands/overview/status_reply.h"
 #include "server/commands/overview/timeline.h"
 #include "server/commands/overview/wording.h"
@@ -43,74 +42,6 @@ std::optional<uint64_t> ParseOption(SessionCall& call, const std::string& name, 
     return std::nullopt;
   }
   return ParseOptionValue(call, name, call.args[3], max);
-}
-
-// Describes a single server as a cluster of one node with one partition.
-TopologyPtr TopologyFor(const Services& services, const std::string& local_host) {
-  if (services.topology()->cluster_enabled) return services.topology();
-  auto topology = std::make_shared<Topology>();
-  topology->self = services.topology()->self;
-  ClusterNode& node = topology->nodes.emplace_back();
-  node.id = topology->self;
-  node.name = "localhost";
-  node.host = local_host.empty() ? "localhost" : local_host;
-  node.port = static_cast<int>(services.settings().port);
-  node.tls_port = static_cast<int>(services.settings().tls_port);
-  node.connected = true;
-  topology->partitions.push_back({.leader = node.id, .replicas = {node.id}});
-  return topology;
-}
-
-std::string LocalHostOf(const SessionCall& call) {
-  const ClientOrigin& origin = call.session.origin;
-  return origin.unix_socket || origin.local_address.empty() ? "" : origin.LocalHost();
-}
-
-// The answers of the members, and the names of the members that gave none.
-template <typename Part>
-struct Gathered {
-  struct Answer {
-    std::string node;
-    bool is_own = false;
-    Part part;
-  };
-  std::vector<Answer> answers;
-  std::vector<std::string> missing;
-
-  // Returns false if no member has this name.
-  bool KeepOnly(const std::string& node) {
-    std::erase_if(answers, [&](const Answer& answer) { return answer.node != node; });
-    std::erase_if(missing, [&](const std::string& name) { return name != node; });
-    return !answers.empty() || !missing.empty();
-  }
-
-  void WriteMissing(MapReply& map) const {
-    resp::Writer& out = map.Key("missing-nodes");
-    out.Array(missing.size());
-    for (const std::string& name : missing) out.Bulk(name);
-  }
-};
-
-template <typename Part, typename Write>
-void ReplyFromNodes(SessionCall& call, const Question& question, Write write) {
-  AskNodes(
-      call.node, question,
-      [&services = call.node, host = LocalHostOf(call), version = call.reply.version(),
-       answer = call.session.Defer(), write](Answers answers) {
-        const TopologyPtr topology = TopologyFor(services, host);
-        Gathered<Part> all;
-        for (const ClusterNode& node : topology->nodes) {
-          if (std::optional<Part> part = Unpack<Part>(answers[node.id])) {
-            all.answers.push_back({DisplayName(node), node.id == topology->self, std::move(*part)});
-          } else {
-            all.missing.push_back(DisplayName(node));
-          }
-        }
-        std::string reply;
-        resp::Writer out(reply, version);
-        write(all, out);
-        answer(std::move(reply));
-      });
 }
 
 void WriteHistory(const Gathered<std::vector<Sample>>& all, uint64_t now_ms, resp::Writer& out) {
@@ -145,7 +76,20 @@ void WriteHistory(const Gathered<std::vector<Sample>>& all, uint64_t now_ms, res
   }
 }
 
-void WriteEvents(const Gathered<NodeEventList>& all, size_t count, resp::Writer& out) {
+// The flushes that have succeeded, newest first. Only OVERVIEW AUDIT tells their users.
+std::vector<Event> FlushesOf(const Services& services) {
+  std::vector<Event> flushes;
+  for (const AuditEntry& entry : services.state.counters.audit.NewestFirst()) {
+    if (entry.kind != AuditEntry::kFlush || entry.outcome != AuditEntry::kOk) continue;
+    flushes.push_back({entry.last_ms, "flushed", false,
+                       "A client ran " + entry.command.substr(0, entry.command.find(' ')) + ".",
+                       entry.node});
+  }
+  return flushes;
+}
+
+void WriteEvents(const Gathered<NodeEventList>& all, std::span<const Event> flushes, size_t count,
+                 resp::Writer& out) {
   NodeEventList own;
   std::vector<NodeEventList> others;
   for (const auto& answer : all.answers)
@@ -155,6 +99,8 @@ void WriteEvents(const Gathered<NodeEventList>& all, size_t count, resp::Writer&
                           "Node " + answer.node + " started.", answer.node});
   }
   std::vector<Event> events = JoinEvents(own, others);
+  events.append_range(flushes);
+  std::ranges::stable_sort(events, std::ranges::greater(), &Event::time_ms);
   if (events.size() > count) events.resize(count);
   out.Array(events.size());
   for (const Event& event : events) {
@@ -167,19 +113,26 @@ void WriteEvents(const Gathered<NodeEventList>& all, size_t count, resp::Writer&
   }
 }
 
-void WriteSlowLog(const Gathered<std::vector<SlowCommand>>& all, size_t count, resp::Writer& out) {
-  using Entry = std::pair<std::string_view, const SlowCommand*>;
+void WriteSlowLog(const Gathered<SlowCommands>& all, size_t count, resp::Writer& out) {
+  struct Entry {
+    std::string_view node;
+    const SlowCommand* command;
+    std::string_view user;
+  };
   std::vector<Entry> entries;
   for (const auto& answer : all.answers) {
-    for (const SlowCommand& command : answer.part) entries.emplace_back(answer.node, &command);
+    const auto& [commands, users] = answer.part;
+    for (size_t i = 0; i < commands.size(); ++i)
+      entries.push_back(
+          {answer.node, &commands[i], i < users.size() ? users[i] : std::string_view()});
   }
   std::ranges::stable_sort(entries, std::ranges::greater(),
-                           [](const Entry& entry) { return entry.second->time_s; });
+                           [](const Entry& entry) { return entry.command->time_s; });
   if (entries.size() > count) entries.resize(count);
   MapReply log(out);
   all.WriteMissing(log);
   log.Key("entries").Array(entries.size());
-  for (const auto& [node, command] : entries) {
+  for (const auto& [node, command, user] : entries) {
     MapReply map(out);
     map.Text("node", node);
     map.Number("id", command->id);
@@ -189,30 +142,7 @@ void WriteSlowLog(const Gathered<std::vector<SlowCommand>>& all, size_t count, r
     for (const std::string& arg : command->args) out.Bulk(arg);
     map.Text("client", command->client);
     map.Text("client-name", command->client_name);
-  }
-}
-
-void WriteClients(const Gathered<ClientLines>& all, size_t count, resp::Writer& out) {
-  uint64_t total = 0;
-  std::vector<std::pair<std::string_view, std::string_view>> lines;
-  for (const auto& answer : all.answers) {
-    total += answer.part.total;
-    for (const std::string_view line : commands::SplitDocList(answer.part.lines, "\n")) {
-      if (lines.size() < count) lines.emplace_back(answer.node, line);
-    }
-  }
-  MapReply list(out);
-  all.WriteMissing(list);
-  list.Number("total", total);
-  list.Key("clients").Array(lines.size());
-  for (const auto& [node, line] : lines) {
-    MapReply map(out);
-    map.Text("node", node);
-    for (const std::string_view field : commands::SplitDocList(line)) {
-      const size_t equals = field.find('=');
-      if (equals != std::string_view::npos)
-        map.Text(field.substr(0, equals), field.substr(equals + 1));
-    }
+    map.TextIfSet("user", user);
   }
 }
 
@@ -227,6 +157,8 @@ std::string StatusReply(const Services& services, const std::string& local_host,
   Status status = StatusOf(*topology, std::move(cluster), std::move(reports));
   status.now_ms = static_cast<uint64_t>(services.wall_ms());
   status.is_cache = services.settings().profile == Profile::kCache;
+  if (const std::vector<Event> flushes = FlushesOf(services); !flushes.empty())
+    status.flushed_ms = flushes.front().time_ms;
   if (!status.clustered) status.nodes.front().node.name = status.cluster.own_id;
   std::string reply;
   resp::Writer out(reply, version);
@@ -303,7 +235,8 @@ void commands::OverviewHistory(SessionCall& call) {
   std::optional<std::string> node;
   for (size_t i = 2; i < call.args.size(); i += 2) {
     if (!node && base::EqualsIgnoreCase(call.args[i], "node")) {
-      node = call.args[i + 1];
+      node = overview::FindNamedNode(call, call.args[i + 1]).transform(overview::DisplayName);
+      if (!node) return;
     } else if (!since_ms && base::EqualsIgnoreCase(call.args[i], "since")) {
       since_ms = overview::ParseOptionValue(call, "SINCE", call.args[i + 1], INT64_MAX);
       if (!since_ms) return;
@@ -314,7 +247,7 @@ void commands::OverviewHistory(SessionCall& call) {
   overview::ReplyFromNodes<std::vector<overview::Sample>>(
       call, {.topic = overview::Question::kHistory, .number = since_ms.value_or(0)},
       [node, now_ms = static_cast<uint64_t>(call.node.wall_ms())](auto& all, resp::Writer& out) {
-        if (node && !all.KeepOnly(*node)) return out.Error("ERR No node has this name");
+        if (node) all.KeepOnly(*node);
         overview::WriteHistory(all, now_ms, out);
       });
 }
@@ -324,29 +257,42 @@ void commands::OverviewEvents(SessionCall& call) {
   if (!count) return;
   overview::ReplyFromNodes<overview::NodeEventList>(
       call, {.topic = overview::Question::kEvents, .number = *count},
-      [kept = *count](const auto& all, resp::Writer& out) {
-        overview::WriteEvents(all, kept, out);
-      });
+      [kept = *count, flushes = overview::FlushesOf(call.node)](
+          const auto& all, resp::Writer& out) { overview::WriteEvents(all, flushes, kept, out); });
 }
 
 void commands::OverviewSlowLog(SessionCall& call) {
   const std::optional<uint64_t> count = overview::ParseOption(call, "COUNT", 100, 1000);
   if (!count) return;
-  overview::ReplyFromNodes<std::vector<overview::SlowCommand>>(
+  overview::ReplyFromNodes<overview::SlowCommands>(
       call, {.topic = overview::Question::kSlowLog, .number = *count},
       [kept = *count](const auto& all, resp::Writer& out) {
         overview::WriteSlowLog(all, kept, out);
       });
 }
 
-void commands::OverviewClients(SessionCall& call) {
-  const std::optional<uint64_t> count = overview::ParseOption(call, "COUNT", 1000, 10'000);
-  if (!count) return;
-  overview::ReplyFromNodes<overview::ClientLines>(
-      call, {.topic = overview::Question::kClients, .number = *count},
-      [kept = *count](const auto& all, resp::Writer& out) {
-        overview::WriteClients(all, kept, out);
-      });
+void commands::OverviewQuestion(SessionCall& call) {
+  if (!base::EqualsIgnoreCase(call.args[2], "drain")) return ReplySubcommandSyntaxError(call);
+  if (!call.node.state.clustered())
+    return call.reply.Error("ERR This instance has cluster support disabled");
+  const std::optional<ClusterNode> node = overview::FindNamedNode(call, call.args[3]);
+  if (!node) return;
+  call.node.overviews->DescribeCluster([topology = call.node.topology(), id = node->name,
+                                        answer = call.session.Defer()](
+                                           const overview::ClusterFacts& cluster) {
+    std::vector<operations::Member> members = overview::MembersOf(*topology);
+    for (size_t i = 0; i < members.size(); ++i) {
+      const auto known = cluster.members.find(topology->nodes[i].id);
+      members[i].is_active =
+          known == cluster.members.end() || known->second == overview::Membership::kActive;
+    }
+    const auto question = operations::QuestionBefore(
+        {.members = members, .ids = {&id, 1}, .replication_factor = cluster.replication_factor});
+    if (!question) return answer(ErrorReply("ERR " + question.error()));
+    std::string reply;
+    resp::Writer(reply, 2).Bulk(question->text);
+    answer(std::move(reply));
+  });
 }
 
 void commands::OverviewAcknowledge(SessionCall& call) {

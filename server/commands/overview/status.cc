@@ -94,6 +94,7 @@ Status StatusOf(const Topology& topology, ClusterFacts cluster,
   status.formed = topology.formed || !status.clustered;
   status.awaits_features =
       !status.formed && !topology.cluster_id.empty() && LacksFeatures(topology.protocol_version);
+  status.heals_with_misses = topology.heals_with_misses;
   status.cluster = std::move(cluster);
   for (const ClusterNode& node : topology.nodes) {
     const auto report = reports.find(node.id);

@@ -55,6 +55,8 @@ struct Status {
   bool awaits_features = false;  // Its cluster lacks some of release 0.4.0.
   bool has_majority = true;
   bool is_cache = false;
+  bool heals_with_misses = false;
+  uint64_t flushed_ms = 0;  // The last flush in the audit trail, or 0.
   ClusterFacts cluster;
   size_t self = 0;
   std::vector<NodeRow> nodes;  // Ordered by name.
@@ -63,7 +65,8 @@ struct Status {
   uint64_t data_bytes = 0;
 };
 
-// `reports` are those of the nodes that have answered. It leaves `now_ms` and `is_cache` unset.
+// `reports` are those of the nodes that have answered. It leaves `now_ms`, `is_cache` and
+// `flushed_ms` unset.
 Status StatusOf(const Topology& topology, ClusterFacts cluster,
                 std::map<raft::NodeId, NodeFacts> reports);
 

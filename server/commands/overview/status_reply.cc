@@ -54,6 +54,7 @@ void WriteCluster(const Status& status, const Topology& topology, const Settings
   map.Text("profile", status.is_cache ? "cache" : "store");
   map.Number("protocol-version", topology.protocol_version);
   map.Number("self", status.self);
+  map.Number("http-tls", settings.http_tls ? 1 : 0);
   map.Number("replication-factor", cluster.replication_factor);
   map.Number("partitions", status.formed ? topology.map.partitions() : 0);
   map.Number("partitions-wanted", cluster.partitions_wanted);
@@ -61,6 +62,7 @@ void WriteCluster(const Status& status, const Topology& topology, const Settings
   map.Number("keys", status.keys);
   map.Number("data-bytes", status.data_bytes);
   map.Number("has-majority", status.has_majority ? 1 : 0);
+  map.Number("heals-with-misses", status.heals_with_misses ? 1 : 0);
   map.Text("healing", WordOf(cluster.healing.state));
   WriteRebalancing(cluster, map.Key("rebalancing"));
   if (!cluster.backup) return map.Key("last-backup").Null();

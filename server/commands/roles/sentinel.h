@@ -30,7 +30,7 @@ inline constexpr Command kSentinelSubcommands[] = {
      "sentinel", "6.2.0", "Refused: use CONFIG GET and CONFIG SET on the client port"},
     {"sentinel|debug", -2, kSentinelFlags, {}, nullptr, SentinelRefused,
      "sentinel", "7.0.0", "Refused: election-timeout-ms and the phi settings set the timing"},
-    {"sentinel|failover", 3, kSentinelFlags, {}, nullptr, SentinelFailover,
+    {"sentinel|failover", 3, kSentinelFlags | Verb::kAdminister, {}, nullptr, SentinelFailover,
      "sentinel", "2.8.4", "Hands the leadership to a follower, and answers when it leads"},
     {"sentinel|flushconfig", 2, kSentinelFlags, {}, nullptr, SentinelRefused,
      "sentinel", "2.8.4", "Refused: membership is always on disk; CONFIG REWRITE saves settings"},

@@ -19,6 +19,7 @@ inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 
 void ClientCapa(SessionCall& call);
+void ClientClose(SessionCall& call);
 void ClientGetName(SessionCall& call);
 void ClientId(SessionCall& call);
 void ClientImportSource(SessionCall& call);
@@ -43,6 +44,9 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "6.0.0", "Decides whether the keys of the next command are tracked"},
     {"client|capa", -3, kClientFlags | kAllowBusy, {}, nullptr, ClientCapa,
      "connection", "8.0.0", "Declares that this client follows a replica's REDIRECT"},
+    {"client|close", 4, kAdmin | kClientFlags | kNoMulti | Verb::kAdminister,
+     {}, nullptr, ClientClose, "connection", "", "Closes one connection of the named node",
+     {}, "client|kill"},
     {"client|getname", 2, kClientFlags | kAllowSentinel, {}, nullptr, ClientGetName,
      "connection", "2.6.9", "Shows this connection's name"},
     {"client|getredir", 2, kClientFlags, {}, nullptr, ClientGetRedir,
@@ -55,7 +59,8 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "8.1.0", "Accepts only OFF, because there is no import mode"},
     {"client|info", 2, kClientFlags, {}, nullptr, ClientInfo,
      "connection", "6.2.0", "Describes this connection"},
-    {"client|kill", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientKill,
+    {"client|kill", -3, kAdmin | kClientFlags | kRelayed | Verb::kAdminister,
+     {}, nullptr, ClientKill,
      "connection", "2.4.0", "Closes the connections that match"},
     {"client|list", -2, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientList,
      "connection", "2.4.0", "Describes the connections, one a line"},
@@ -66,7 +71,7 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "7.0.0", "Exempts this connection from maxmemory-clients"},
     {"client|no-touch", 3, kClientFlags | kPrepares, {}, nullptr, ClientNoTouch,
      "connection", "7.2.0", "Keeps this connection's commands from marking keys as used"},
-    {"client|pause", -3, kAdmin | kClientFlags, {}, nullptr, ClientPause,
+    {"client|pause", -3, kAdmin | kClientFlags | Verb::kAdminister, {}, nullptr, ClientPause,
      "connection", "3.0.0", "Holds back all commands, or writes, for some milliseconds"},
     {"client|pipeline-order", 3, kClientFlags, {}, nullptr, ClientPipelineOrder,
      "connection", "7.0.0", "Overrides the setting pipeline-order for this connection"},
@@ -83,7 +88,7 @@ inline constexpr Command kClientSubcommands[] = {
      "connection", "6.2.0", "Shows this connection's tracking options"},
     {"client|unblock", -3, kAdmin | kClientFlags | kRelayed, {}, nullptr, ClientUnblock,
      "connection", "5.0.0", "Ends another client's wait in a blocking command"},
-    {"client|unpause", 2, kAdmin | kClientFlags, {}, nullptr, ClientUnpause,
+    {"client|unpause", 2, kAdmin | kClientFlags | Verb::kAdminister, {}, nullptr, ClientUnpause,
      "connection", "6.2.0", "Ends a pause early"},
 };
 // clang-format on

@@ -7,6 +7,7 @@
 
 #include "server/call/command.h"
 #include "server/commands/cluster/cluster_commands.h"
+#include "server/commands/keys/key_patterns.h"
 #include "server/commands/keys/unreadable.h"
 #include "server/commands/observing/key_reports.h"
 #include "server/commands/observing/memory.h"
@@ -34,11 +35,11 @@ constexpr auto JoinRows(const Command (&... families)[kSizes]) {
   return rows;
 }
 
-inline constexpr auto kSessionRows =
-    JoinRows(kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands,
-             kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
-             kLatencyCommands, kReplacedCommands, kReplicationCommands, kClusterCommands,
-             kSentinelCommands, kKeyReportCommands, kOverviewCommands, kUnreadableCommands);
+inline constexpr auto kSessionRows = JoinRows(
+    kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands, kServerCommands,
+    kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands, kLatencyCommands,
+    kReplacedCommands, kReplicationCommands, kClusterCommands, kSentinelCommands,
+    kKeyReportCommands, kOverviewCommands, kUnreadableCommands, kKeyPatternCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

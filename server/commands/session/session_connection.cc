@@ -34,7 +34,7 @@ bool AuthenticateToSentinel(SessionCall& call, std::string_view password) {
     return false;
   }
   call.session.login.authenticated = true;
-  call.session.login.user = acl::kDefaultUser;
+  call.session.SetUserName(acl::kDefaultUser);
   call.session.login.rights = nullptr;
   return true;
 }

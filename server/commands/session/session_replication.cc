@@ -173,7 +173,10 @@ void ReplicaOf(SessionCall& call) {
           "ERR REPLICAOF not allowed in cluster mode: use loomcache-copy-from-redis --follow");
     }
     // Scripts send this to a master to make sure that it is one.
-    return SeesReplica(call) ? NoFailover(call) : call.reply.Ok();
+    if (!SeesReplica(call)) return call.reply.Ok();
+    return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
+                            call.node.settings().sentinel_master_name +
+                            ", or FAILOVER on the master");
   }
   if (promotes) return call.node.replication.ReplicaOf(std::nullopt, call.session.Defer());
   const auto master = ParseMasterAddress(call.args[1], call.args[2]);

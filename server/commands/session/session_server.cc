@@ -201,7 +201,12 @@ void Info(SessionCall& call) {
   if (call.session.origin.sentinel) return call.reply.Verbatim(SentinelInfo(call, sections), "txt");
   if (std::ranges::count(sections, "replication") != 0) NoteRoleQuery(call);
   auto answer = call.session.Defer();
-  call.node.reports.Info({std::move(sections), RouteOf(call.session), HidesSizes(call)},
+  const std::string_view list_users[] = {"acl", "users"};
+  std::optional<std::string> only_user;
+  if (const auto& rights = call.session.login.rights;
+      rights && CheckAccess(*rights, *CommandOf(list_users), list_users).denied != acl::Denied::kNo)
+    only_user = call.session.login.user;
+  call.node.reports.Info({std::move(sections), RouteOf(call.session), HidesSizes(call), only_user},
                          [answer = std::move(answer), version = call.reply.version()](
                              const std::string& text) { answer(VerbatimReply(text, version)); });
 }
@@ -253,21 +258,6 @@ void ConfigRewrite(SessionCall& call) {
 void ConfigResetStat(SessionCall& call) {
   call.node.reports.ResetStats();
   call.reply.Ok();
-}
-
-void NoFailover(SessionCall& call) {
-  if (call.sees_one_redis()) {
-    return call.reply.Error("ERR Raft elects the master; to change it, use SENTINEL FAILOVER " +
-                            call.node.settings().sentinel_master_name);
-  }
-  if (!call.node.state.clustered()) {
-    return call.reply.Error(
-        "ERR FAILOVER is not supported: use CLIENT PAUSE here, and REPLICAOF NO ONE on the "
-        "replica");
-  }
-  call.reply.Error(
-      "ERR FAILOVER is not supported: Raft elects the leader of every partition by itself, and "
-      "SHUTDOWN hands leadership over first");
 }
 
 void NoModules(SessionCall& call) { call.reply.Error("ERR Modules are not supported"); }

@@ -11,6 +11,7 @@ namespace server::commands {
 void BackgroundRewrite(SessionCall& call);
 void BackgroundSave(SessionCall& call);
 void Debug(SessionCall& call);
+void Failover(SessionCall& call);
 void Info(SessionCall& call);
 void LastSave(SessionCall& call);
 void Lolwut(SessionCall& call);
@@ -38,15 +39,19 @@ inline constexpr Command kServerCommands[] = {
     {"bgrewriteaof", 1, kAdmin | kNoScript | kNoAsyncLoading, {}, nullptr, BackgroundRewrite,
      "server", "1.0.0", "Starts a checkpoint, which shortens the write-ahead log"},
     {"shutdown", -1,
-     kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy, {}, nullptr, Shutdown,
+     kAdmin | kNoScript | kLoading | kStale | kNoMulti | kAllowBusy | Verb::kAdminister,
+     {}, nullptr, Shutdown,
      "server", "1.0.0", "Hands over leadership and stops the server"},
+    {"failover", -1, kAdmin | kNoScript | kStale | Verb::kAdminister, {}, nullptr, Failover,
+     "server", "6.2.0", "Hands the master's role to a replica, and answers when that one leads"},
     {"info", -1, kLoading | kStale | kDangerous | kAllowSentinel | kRevealsNoData,
      {}, nullptr, Info,
      "server", "1.0.0", "Reports the server's state and counters by section"},
     {"debug", -2, kAdmin | kNoScript | kLoading | kStale | kPrepares | kOwnConnection,
      {}, nullptr, Debug,
      "server", "1.0.0", "Offers functions for tests"},
-    {"monitor", 1, kAdmin | kNoScript | kLoading | kStale | kOwnConnection, {}, nullptr, Monitor,
+    {"monitor", 1, kAdmin | kNoScript | kLoading | kStale | kOwnConnection | Verb::kAdminister,
+     {}, nullptr, Monitor,
      "server", "1.0.0", "Streams the commands that this node receives"},
     {"lolwut", -1, kRead | kFast, {}, nullptr, Lolwut,
      "server", "5.0.0", "Prints the Redis version that this server matches"},
@@ -61,23 +66,34 @@ void ConfigSet(SessionCall& call);
 
 // clang-format off
 inline constexpr Command kConfigSubcommands[] = {
+    {"config|describe", 2, kAdmin | kNoScript | kLoading | kStale | kNoMulti, {}, nullptr,
+     ConfigDescribe, "server", "", "Explains the changeable settings, with the values of all nodes",
+     {}, "config|get"},
     {"config|get", -3, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigGet,
      "server", "2.0.0", "Shows the settings whose names match the patterns"},
     {"config|help", 2, kLoading | kStale, {}, nullptr, Help,
      "server", "5.0.0", "Lists the subcommands"},
-    {"config|resetstat", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigResetStat,
+    {"config|resetstat", 2, kAdmin | kNoScript | kLoading | kStale | Verb::kAdminister,
+     {}, nullptr, ConfigResetStat,
      "server", "2.0.0", "Sets the counters of INFO back to zero"},
-    {"config|rewrite", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigRewrite,
+    {"config|rewrite", 2, kAdmin | kNoScript | kLoading | kStale | Verb::kAdminister,
+     {}, nullptr, ConfigRewrite,
      "server", "2.8.0", "Saves changed settings in the configuration file"},
-    {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr, ConfigSet,
+    {"config|set", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares | Verb::kAdminister,
+     {}, nullptr, ConfigSet,
      "server", "2.0.0", "Changes settings: all of them, or none"},
-    {"config|setlocal", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+    {"config|setlocal", -4, kAdmin | kNoScript | kLoading | kStale | kPrepares | Verb::kAdminister,
+     {}, nullptr,
      ConfigSetLocal, "server", "", "Changes settings on this node only",
+     {}, "config|set"},
+    {"config|setnode", -5, kAdmin | kNoScript | kLoading | kStale | kNoMulti | Verb::kAdminister,
+     {}, nullptr, ConfigSetNode, "server", "", "Changes settings on the named node only",
      {}, "config|set"},
     {"config|shared", 2, kAdmin | kNoScript | kLoading | kStale, {}, nullptr, ConfigShared,
      "server", "", "Shows the values that the cluster stores for all nodes",
      {}, "config|get"},
-    {"config|unset", -3, kAdmin | kNoScript | kLoading | kStale | kPrepares, {}, nullptr,
+    {"config|unset", -3, kAdmin | kNoScript | kLoading | kStale | kPrepares | Verb::kAdminister,
+     {}, nullptr,
      ConfigUnset, "server", "", "Drops shared values, so that each node uses its own",
      {}, "config|set"},
 };
@@ -92,7 +108,6 @@ inline constexpr Command kConfigCommands[] = {
 
 // Redis commands that do not apply here. Their errors name the alternative.
 void ModuleList(SessionCall& call);
-void NoFailover(SessionCall& call);
 void NoModules(SessionCall& call);
 
 // clang-format off
@@ -112,8 +127,6 @@ inline constexpr Command kModuleSubcommands[] = {
 
 // clang-format off
 inline constexpr Command kReplacedCommands[] = {
-    {"failover", -1, kAdmin | kNoScript | kStale, {}, nullptr, NoFailover,
-     "server", "6.2.0", "Refused: Raft elects leaders"},
     {"module", -2, 0, {}, nullptr, nullptr,
      "server", "4.0.0", "Shows the built-in types as modules", kModuleSubcommands},
 };

@@ -20,16 +20,20 @@
 
 namespace server::commands {
 
-void ConfigSetLocal(SessionCall& call) {
-  const auto given = call.args.subspan(2);
-  if (given.size() % 2 != 0) return call.reply.Error(kSyntaxError);
+void SetOnThisNode(Services& node, std::span<const std::string_view> words,
+                   const std::function<void(std::string)>& answer) {
+  if (words.size() % 2 != 0) return answer(ErrorReply(kSyntaxError));
   ConfigApi::Pairs pairs;
-  for (size_t i = 0; i < given.size(); i += 2) pairs.emplace_back(given[i], given[i + 1]);
-  if (call.node.settings().cluster_enabled && PasswordIn(pairs)) {
-    return call.reply.Error(
-        "ERR All nodes have the same password: use CONFIG SET to change 'requirepass'");
+  for (size_t i = 0; i < words.size(); i += 2) pairs.emplace_back(words[i], words[i + 1]);
+  if (node.settings().cluster_enabled && PasswordIn(pairs)) {
+    return answer(
+        ErrorReply("ERR All nodes have the same password: use CONFIG SET to change 'requirepass'"));
   }
-  call.node.config.ConfigSet(std::move(pairs), /*whole_cluster=*/false, call.session.Defer());
+  node.config.ConfigSet(std::move(pairs), /*whole_cluster=*/false, answer);
+}
+
+void ConfigSetLocal(SessionCall& call) {
+  SetOnThisNode(call.node, call.args.subspan(2), call.session.Defer());
 }
 
 // An edit that changes nothing sees the newest definitions, or this node's copy without a leader.

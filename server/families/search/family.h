@@ -54,7 +54,7 @@ inline constexpr Command kCursorCommands[] = {
 inline constexpr Command kOptionCommands[] = {
     {"ft.config|get", 3, kNoScript, {}, nullptr, GetOption,
      "search", "8.0.0", "Returns the default dialect"},
-    {"ft.config|set", 4, kAdmin | kNoMulti | kNoScript, {}, nullptr, SetOption,
+    {"ft.config|set", 4, kAdmin | kNoMulti | kNoScript | Verb::kAdminister, {}, nullptr, SetOption,
      "search", "8.0.0", "Changes the default dialect"},
 };
 
@@ -63,9 +63,10 @@ inline constexpr Command kCommands[] = {
      "search", "8.0.0", "Defines an index over hashes or JSON documents"},
     {"ft.alter", -6, kDefines, {}, nullptr, Alter,
      "search", "8.0.0", "Adds fields to an index"},
-    {"ft.dropindex", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, DropIndex,
+    {"ft.dropindex", -2, kDefines | kAllKeys | kDangerous | Verb::kAdminister,
+     {}, nullptr, DropIndex,
      "search", "8.0.0", "Deletes an index, and with DD its keys"},
-    {"ft.drop", -2, kDefines | kAllKeys | kDangerous, {}, nullptr, Drop,
+    {"ft.drop", -2, kDefines | kAllKeys | kDangerous | Verb::kAdminister, {}, nullptr, Drop,
      "search", "8.0.0", "Deletes an index, and without KEEPDOCS its keys"},
     {"ft.synupdate", -4, kDefines, {}, nullptr, UpdateSynonyms,
      "search", "8.0.0", "Adds words to a group of synonyms"},

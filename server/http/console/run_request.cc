@@ -34,7 +34,9 @@ std::expected<RunHead, http::HttpError> ParseRunHead(const http::Request& head) 
 
   const auto database = base::ParseNumber<int>(head.Find("x-console-database").value_or("0"));
   if (!database) return Refused(400, "X-Console-Database is not a number");
-  RunHead parsed{.login = std::nullopt, .database = *database};
+  RunHead parsed{.login = std::nullopt,
+                 .database = *database,
+                 .is_dry_run = head.Find("x-console-dry-run") == "1"};
   if (const auto encoded = head.Find("x-console-user")) {
     const auto user = http::PercentDecode(*encoded);
     const auto password = http::PercentDecode(head.Find("x-console-password").value_or(""));

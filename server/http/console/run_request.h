@@ -5,6 +5,8 @@
 //   X-Console-User         Percent-encoded, like the password. Without it, the user is `default`.
 //   X-Console-Password
 //   X-Console-Database     0 if absent.
+//   X-Console-Dry-Run: 1   Nothing runs. Each reply is a boolean: whether the user may send it.
+//                          A command that lacks its arguments stands for any use of it.
 //   The body is a pipeline of commands in the Redis protocol, and may be empty.
 //
 // The response has one RESP3 reply for each command (see reply_cutter.h), and X-Console-Data with
@@ -31,6 +33,7 @@ inline constexpr size_t kPipelineMax = 512;
 struct RunHead {
   std::optional<http::Credentials> login;
   int database = 0;
+  bool is_dry_run = false;
 };
 
 // Refuses requests that another site has caused. Uses only the head.

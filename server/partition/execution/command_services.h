@@ -7,6 +7,7 @@
 
 #include "server/call/call.h"
 #include "server/partition/execution/download_ticket.h"
+#include "server/partition/execution/nested_audit.h"
 #include "server/partition/execution/request.h"
 
 namespace server {
@@ -59,6 +60,7 @@ class CommandServices {
   // A command of a transaction or script has run. `error` is its reply if it has failed.
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*error*/) {}
+  virtual void OnAudited(const NestedAudit& /*audit*/) {}
   // A transaction that this shard has coordinated has looked up keys. Its participants count none.
   virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
 };

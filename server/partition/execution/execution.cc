@@ -484,14 +484,20 @@ void Execution::RunNested(const Command& command, std::span<const std::string_vi
   wrote_ = wrote_ || wrote_before;
   AfterHandler(command.flags);
   running_ = outer;
-  OnNested(command, ReadTicks() - began, reply.FailureAt(begin));
+  OnNested(request, ReadTicks() - began, reply.FailureAt(begin));
   if (request.caller.tracker != nullptr) notifier_.TrackReads(request);
 }
 
-void Execution::OnNested(const Command& command, uint64_t ticks, std::string_view error) {
+void Execution::OnNested(const Request& request, uint64_t ticks, std::string_view error) {
+  const Command& command = *request.command;
   ++counts_.nested;
   savepoint_ != nullptr ? savepoint_->ran().Add(command, ticks, error)
                         : services_.OnNested(command, ticks, error);
+  if (!IsAudited(command)) [[likely]]
+    return;
+  const NestedAudit audit =
+      NestedAudit::Of(command, request.args, request.database, request.caller, error);
+  savepoint_ != nullptr ? savepoint_->ran().Add(audit) : services_.OnAudited(audit);
 }
 
 // A message leaves when its script or transaction has run, and does not wait for the commit.

@@ -75,7 +75,7 @@ class Execution final : private CommandRunner, private EffectLog {
   }
   CommandServices& services() { return services_; }
   // Counts a command of a transaction or script, once it is certain to take effect.
-  void OnNested(const Command& command, uint64_t ticks, std::string_view error);
+  void OnNested(const Request& request, uint64_t ticks, std::string_view error);
   struct Counts {
     uint64_t commands = 0;
     uint64_t nested = 0;  // See OnNested.

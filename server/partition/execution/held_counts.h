@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "server/partition/execution/command_services.h"
@@ -27,7 +28,13 @@ class HeldCounts {
     if (!error.empty()) std::iter_swap(same, ran_.end() - 1);  // The script may return this one.
   }
 
+  void Add(NestedAudit audit) {
+    if (audits_.size() < kAuditsMax && !std::ranges::contains(audits_, audit))
+      audits_.push_back(std::move(audit));
+  }
+
   void Report(CommandServices& services) const {
+    for (const NestedAudit& audit : audits_) services.OnAudited(audit);
     for (const Ran& each : ran_) {
       for (uint64_t i = 0; i < each.count; ++i)
         services.OnNested(*each.command, each.ticks / each.count, each.error);
@@ -37,6 +44,7 @@ class HeldCounts {
  private:
   static constexpr size_t kUsualCount = 8;
   static constexpr size_t kDistinctErrorsMax = 256;  // Beyond it, only the code is kept.
+  static constexpr size_t kAuditsMax = 256;
 
   struct Ran {
     const Command* command;
@@ -46,6 +54,7 @@ class HeldCounts {
   };
 
   std::vector<Ran> ran_;
+  std::vector<NestedAudit> audits_;
 };
 
 }  // namespace server

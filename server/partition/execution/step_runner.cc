@@ -254,7 +254,7 @@ Gate RunStep(const PartitionCall& call, const PartitionCall::Step& step, Partiti
   if (!waits && !runs_again) services.OnRan(request, ticks, is_nested);
   // The session may write the next reply of a transaction.
   writer.BeginReply(base::kUnlimitedMemory);
-  if (is_nested) partition.execution().OnNested(*step.command, ticks, writer.FailureAt(begin));
+  if (is_nested) partition.execution().OnNested(request, ticks, writer.FailureAt(begin));
   return gate;
 }
 

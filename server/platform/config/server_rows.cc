@@ -27,6 +27,8 @@ std::vector<Setting> NetworkRows() {
       {"bind", When::kAtStartHere, "* -::*", BindValue<&Settings::bind>(),
        "Addresses to listen on, for clients and peers. `*` and `::*` mean all. One that begins "
        "with `-` may be unavailable."},
+      {"proxy-protocol-from", When::kShared, "", ProxiesValue(),
+       "Addresses or networks of the proxies that may name their clients by the PROXY protocol."},
       {"tcp-backlog", When::kAtStart, "511", IntegerKind{&Settings::tcp_backlog, 0, kIntMax},
        "Connections that the kernel queues until the server accepts them."},
       {"tcp-keepalive", When::kShared, "300", IntegerKind{&Settings::tcp_keepalive, 0, kIntMax},

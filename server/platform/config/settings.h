@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "server/platform/config/master_address.h"
+#include "server/platform/config/network.h"
 
 namespace server {
 
@@ -111,6 +112,7 @@ struct Settings {
   std::string bind_source_addr;  // For links to peers; empty: the system chooses.
   std::string unixsocket;        // Empty: none.
   int64_t unixsocketperm = 0;    // Permission bits; 0 uses the umask.
+  std::vector<Network> proxy_protocol_from;
   bool protected_mode = false;
   int64_t http_port = 0;               // 0: none.
   std::vector<std::string> http_bind;  // As `bind`.

@@ -346,6 +346,29 @@ SpecialKind SecretsValue() {
 
 SpecialKind PartitionsValue() { return {ParsePartitions, FormatPartitions, nullptr}; }
 SpecialKind DnsServersValue() { return {ParseDnsServers, FormatDnsServers, nullptr}; }
+SpecialKind ProxiesValue() {
+  const auto parse = [](Settings& settings, Arguments arguments) -> std::string {
+    constexpr size_t kNetworksMax = 256;
+    std::vector<Network> networks;
+    for (const std::string& argument : arguments) {
+      for (const std::string_view part : base::Split(argument, ',')) {
+        if (base::Trim(part).empty()) continue;
+        const std::optional<Network> network = Network::Parse(base::Trim(part));
+        if (!network || networks.size() == kNetworksMax)
+          return "give up to 256 addresses or networks, such as 10.0.0.5 or 10.1.0.0/16";
+        networks.push_back(*network);
+      }
+    }
+    settings.proxy_protocol_from = std::move(networks);
+    return {};
+  };
+  const auto format = [](const Settings& settings) {
+    std::vector<std::string> texts;
+    for (const Network& network : settings.proxy_protocol_from) texts.push_back(network.text());
+    return Join(texts, ' ');
+  };
+  return {parse, format, nullptr};
+}
 SpecialKind UsersValue() {
   return {ParseUser, FormatUsers, [](Settings& settings) { settings.users.clear(); }};
 }

@@ -27,7 +27,8 @@ bool ClientPorts::Bind() {
   std::string error;
   auto listener = Listener::BindPath(
       loop_.events(), settings.unixsocket, static_cast<int>(settings.unixsocketperm),
-      [this, origin](Stream stream) { Accept(std::move(stream), origin); }, error);
+      [this, origin](Stream stream) { Accept(std::move(stream), origin, /*is_local=*/true); },
+      error);
   if (!listener) {
     logging::Error("cannot listen on {}: {}", settings.unixsocket, error);
     return false;
@@ -41,12 +42,20 @@ bool ClientPorts::BindPort(int64_t port, const ClientOrigin& origin) {
   if (port == 0) return true;
   const Settings& settings = loop_.settings();
   std::string error;
+  const auto accept = [this, origin](Stream stream, ProxyGate::Client client) {
+    ClientOrigin own = origin;
+    own.address = std::move(client.address);
+    Accept(std::move(stream), std::move(own), client.is_local);
+  };
   const bool bound = Listener::Bind(
       loop_.events(), settings.bind,
       {.number = static_cast<int>(port),
        .first = loop_.index() == 0,
        .mark = settings.socket_mark_id},
-      [this, origin](Stream stream) { Accept(std::move(stream), origin); }, listeners_, error);
+      [this, accept](Stream stream) {
+        proxies_.Pass(std::move(stream), loop_.settings().proxy_protocol_from, accept);
+      },
+      listeners_, error);
   if (!bound) logging::Error("cannot listen on {}", error);
   return bound;
 }
@@ -78,10 +87,13 @@ void ClientPorts::Steer() {
 
 void ClientPorts::AcceptPending() {
   for (const auto& listener : listeners_) listener->AcceptPending();
+  proxies_.Poll();
 }
 
 bool ClientPorts::Close() {
   std::erase_if(listeners_, [](const auto& listener) { return listener->Close(); });
+  proxies_.Poll();
+  if (listeners_.empty()) proxies_.Clear();
   return listeners_.empty();
 }
 
@@ -104,7 +116,7 @@ bool ClientPorts::Reassign(uint64_t connection, const std::string& address) {
   return session != nullptr;
 }
 
-void ClientPorts::Accept(Stream stream, ClientOrigin origin) {
+void ClientPorts::Accept(Stream stream, ClientOrigin origin, bool is_local) {
   loop_.UpdateTime();
   loop_.stats().connections_received.Add();
   LimitWindows();  // The limit may be new.
@@ -112,7 +124,7 @@ void ClientPorts::Accept(Stream stream, ClientOrigin origin) {
     loop_.stats().connections_rejected.Add();
     return;
   }
-  if (const std::string_view refusal = Admit(stream, origin); !refusal.empty()) {
+  if (const std::string_view refusal = Admit(is_local); !refusal.empty()) {
     loop_.stats().connections_rejected.Add();
     // A TLS client cannot be told before the handshake.
     if (!origin.encrypted) SendAndForget(stream, refusal);
@@ -122,7 +134,6 @@ void ClientPorts::Accept(Stream stream, ClientOrigin origin) {
     SetNoDelay(stream);
     const auto keepalive_s = static_cast<int>(loop_.settings().tcp_keepalive);
     if (keepalive_s > 0) (void)KeepAlive(FileDescriptorOf(stream), keepalive_s);
-    origin.address = PeerAddressOf(stream);
     origin.local_address = LocalAddressOf(stream);
   }
   clients_.Add(std::move(stream), std::move(origin));
@@ -137,9 +148,9 @@ bool ClientPorts::ServesAsSentinel() const {
 }
 
 // Returns the reply for a refused client, or nothing.
-std::string_view ClientPorts::Admit(const Stream& stream, const ClientOrigin& origin) {
+std::string_view ClientPorts::Admit(bool is_local) {
   const bool is_protected = loop_.settings().protected_mode && !NeedsPassword(*loop_.state().users);
-  if (is_protected && !origin.unix_socket && !IsFromLoopback(stream)) {
+  if (is_protected && !is_local) {
     return "-DENIED The server runs in protected mode: no password is set, so only clients on "
            "this machine are accepted. Set requirepass, or 'protected-mode no' to let in "
            "everyone who can reach it.\r\n";

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/platform/io/listener.h"
+#include "server/platform/io/proxy_gate.h"
 #include "server/shard/clients/clients.h"
 
 namespace server {
@@ -37,13 +38,14 @@ class ClientPorts {
  private:
   bool BindPort(int64_t port, const ClientOrigin& origin);
   void LimitWindows();
-  void Accept(Stream stream, ClientOrigin origin);
+  void Accept(Stream stream, ClientOrigin origin, bool is_local);
   bool ServesAsSentinel() const;
-  std::string_view Admit(const Stream& stream, const ClientOrigin& origin);
+  std::string_view Admit(bool is_local);
 
   ShardLoop& loop_;
   Clients& clients_;
   std::vector<std::unique_ptr<Listener>> listeners_;
+  ProxyGate proxies_{loop_.events()};
 };
 
 }  // namespace server

@@ -28,8 +28,11 @@ uint64_t DataBudget(const ShardGroup& group, const Settings& settings) {
 }
 
 MemoryParts MemoryPartsOf(const Settings& settings) {
+  return MemoryPartsOf(settings, settings.process_bytes_max());
+}
+
+MemoryParts MemoryPartsOf(const Settings& settings, uint64_t limit) {
   const int64_t work = settings.maxmemory_work;
-  uint64_t limit = settings.process_bytes_max();
   const bool is_limited = limit != 0;
   if (!is_limited)
     limit = MemoryParts::SurvivableIn(static_cast<uint64_t>(settings.available_memory));

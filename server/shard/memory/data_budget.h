@@ -14,6 +14,7 @@ uint64_t DataBudget(const ShardGroup& group, const Settings& settings);
 
 // Of maxmemory-process. Without that, most of the machine is the limit.
 MemoryParts MemoryPartsOf(const Settings& settings);
+MemoryParts MemoryPartsOf(const Settings& settings, uint64_t limit);  // If it had that value.
 
 size_t LogMemoryOf(const Settings& settings);  // wal-memory-size, or its automatic value.
 

@@ -3,12 +3,19 @@
 #include <optional>
 #include <utility>
 
+#include "server/commands/observing/auditing.h"
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+constexpr size_t kRecordsMax = 1024;  // Of one kind in a frame.
+
+}  // namespace
 
 void CountExchange::OnRan(const Request& request, uint64_t ticks, bool is_nested) {
-  constexpr size_t kSlowMax = 1024;  // Per frame.
+  // About 20 µs. A shorter command costs its own node about as much, and finding its client too.
+  constexpr uint64_t kNotableTicks = 50'000;
   const Command& command = *request.command;
   const Caller& caller = request.caller;
   if (IsInternal(command)) return;
@@ -19,13 +26,16 @@ void CountExchange::OnRan(const Request& request, uint64_t ticks, bool is_nested
     if (remote != nullptr) remote->Of(command).ns += stats.RoughNsOf(ticks);
     if (!caller.remote) stats.AddTime(command, ticks);
   }
+  // A transaction of this node may have run within its session's own time.
+  if (ticks >= kNotableTicks && caller.client != 0 && (!is_nested || remote != nullptr))
+    OnBusy(caller, stats.RoughNsOf(ticks));
   const uint64_t ns = stats.timer().SlowNsOf(ticks);
   if (!stats.timer().IsSlow(ns)) [[likely]]
     return;
   RemoteCounts::Slow slow{&command, caller.client, ns, LoggedArgs(command, request.args)};
   if (remote == nullptr) return LogSlow(std::move(slow));
   slow.client = RemoteClientId(caller.counted_by, caller.client);
-  if (remote->slow.size() == kSlowMax) Flush(caller.counted_by);
+  if (remote->slow.size() == kRecordsMax) Flush(caller.counted_by);
   remote->slow.push_back(std::move(slow));
 }
 
@@ -72,30 +82,64 @@ void CountExchange::OnFrame(std::string_view payload) {
   shard_.command_stats().Add(received_);
   for (RemoteCounts::Slow& slow : received_.slow) LogSlow(std::move(slow));
   for (const RemoteCounts::Blocked& blocked : received_.blocked) MarkBlocked(blocked);
+  for (const RemoteCounts::Busy& busy : received_.busy) AddBusy(busy);
+  for (NestedAudit& audit : received_.audits) Audit(std::move(audit));
 }
 
-// The client's shard knows its name and address.
-void CountExchange::LogSlow(RemoteCounts::Slow slow) {
-  const std::optional<ClientAddress> client = shard_.clients().AddressOf(slow.client);
-  auto log = [client, slow = std::move(slow)](Shard& shard) {
-    shard.command_stats().OnSlowCommand(
-        *slow.command, slow.args, slow.ns,
-        client ? shard.clients().Find(client->connection) : nullptr);
+void CountExchange::WithClient(uint64_t client, SessionTask task) {
+  const std::optional<ClientAddress> address = shard_.clients().AddressOf(client);
+  if (!address) return task(shard_, nullptr);
+  auto run = [connection = address->connection, task = std::move(task)](Shard& shard) {
+    task(shard, shard.clients().Find(connection));
   };
-  if (!client || client->shard == shard_.index()) return log(shard_);
-  shard_.group().On(client->shard, std::move(log));
+  shard_.group().On(address->shard, std::move(run));
+}
+
+void CountExchange::LogSlow(RemoteCounts::Slow slow) {
+  const uint64_t client = slow.client;
+  WithClient(client, [slow = std::move(slow)](Shard& shard, const Session* session) {
+    shard.command_stats().OnSlowCommand(*slow.command, slow.args, slow.ns, session);
+  });
 }
 
 // It arrives before the command's reply, so it cannot be taken for that of a later command.
 void CountExchange::MarkBlocked(RemoteCounts::Blocked blocked) {
-  const std::optional<ClientAddress> client = shard_.clients().AddressOf(blocked.client);
-  if (!client) return;
-  const auto mark = [connection = client->connection, blocked](Shard& shard) {
-    const ClientSession* session = shard.clients().Find(connection);
+  WithClient(blocked.client, [blocked](Shard&, const Session* session) {
     if (session != nullptr && session->key_wait)
       session->key_wait->CountAtSession(blocked.has_timeout);
-  };
-  client->shard == shard_.index() ? mark(shard_) : shard_.group().On(client->shard, mark);
+  });
+}
+
+void CountExchange::OnBusy(const Caller& caller, uint64_t ns) {
+  if (caller.counted_by == raft::kNobody) return AddBusy({caller.client, ns});
+  if (Speaks040(shard_.state())) return;
+  unsent_[caller.counted_by].busy.push_back({RemoteClientId(caller.counted_by, caller.client), ns});
+}
+
+void CountExchange::AddBusy(RemoteCounts::Busy busy) {
+  WithClient(busy.client, [busy](Shard&, Session* session) {
+    if (session != nullptr) session->info.busy_ns += busy.ns;
+  });
+}
+
+void CountExchange::OnAudited(NestedAudit audit) {
+  const raft::NodeId node = audit.counted_by;
+  if (node == raft::kNobody || Speaks040(shard_.state())) return Audit(std::move(audit));
+  audit.client = RemoteClientId(node, audit.client);
+  std::vector<NestedAudit>& unsent = unsent_[node].audits;
+  if (unsent.size() == kRecordsMax) Flush(node);
+  unsent.push_back(std::move(audit));
+}
+
+void CountExchange::Audit(NestedAudit audit) {
+  const uint64_t client = audit.client;
+  WithClient(client, [audit = std::move(audit)](Shard& shard, const Session* session) {
+    const std::vector<std::string_view> args(std::from_range, audit.args);
+    AuditEntry entry = commands::AuditEntryOf(shard.state(), session, *audit.command, args);
+    entry.database = static_cast<uint64_t>(audit.database);
+    entry.outcome = AuditOutcomeOf(audit.error);
+    shard.state().counters.audit.Add(std::move(entry));
+  });
 }
 
 }  // namespace server

@@ -185,6 +185,8 @@ void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::stri
   shard_.command_stats().OnNested(command, ticks, error);
 }
 
+void ReplicaDispatch::OnAudited(const NestedAudit& audit) { shard_.counts().OnAudited(audit); }
+
 std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {
   return loop_.state().MovedError(slot, leader, encrypted);
 }

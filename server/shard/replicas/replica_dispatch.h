@@ -47,6 +47,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   std::optional<DownloadTicket> Offer(const LentValue& value) override;
   void OnLookups(uint64_t hits, uint64_t misses) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view error) override;
+  void OnAudited(const NestedAudit& audit) override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;
   bool TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) override;
 

@@ -72,8 +72,7 @@ class SplitPlan final : public Plan {
     resp::Writer(out, call_.caller.resp_version).Array(steps_.size());
     for (const SplitCommand& each : steps_) {
       const std::string reply = Join(each, replies);
-      if (each.step->command != nullptr)
-        env_.services.OnNested(*each.step->command, /*ticks=*/0, resp::FailureOf(reply));
+      if (each.step->command != nullptr) OnRan(*each.step, resp::FailureOf(reply));
       out += reply;
     }
     return out;
@@ -86,6 +85,13 @@ class SplitPlan final : public Plan {
     std::vector<std::pair<uint32_t, size_t>> parts = {};  // Indexes into the work of partitions.
     std::vector<std::vector<size_t>> positions = {};      // See KeyPart.
   };
+
+  void OnRan(const PartitionCall::Step& step, std::string_view error) {
+    env_.services.OnNested(*step.command, /*ticks=*/0, error);
+    if (!IsAudited(*step.command)) return;
+    env_.services.OnAudited(
+        NestedAudit::Of(*step.command, step.views(), step.database, call_.caller, error));
+  }
 
   bool SplitStep(SplitCommand& split) {
     const Command* command = split.step->command;

@@ -94,6 +94,8 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   RunCommand({command, args, database, reply});
   ran_.Add(command, ReadTicks() - began, reply.FailureAt(begin));
+  if (IsAudited(command))
+    ran_.Add(NestedAudit::Of(command, args, database, call_->caller, reply.FailureAt(begin)));
   if (!reply.FailureAt(begin).empty()) ++nested_errors_;
 }
 

@@ -157,6 +157,27 @@ void Commands(const Reports& reports, Exposition& out) {
   for (const auto& [name, stat] : commands) out.Sample(stat.rejected, {{"command", name}});
 }
 
+void UserMetrics(const std::vector<UserUsage>& users, Exposition& out) {
+  const auto family = [&](Type type, std::string_view name, std::string_view help, auto read) {
+    out.Begin(type, name, help);
+    for (const UserUsage& each : users) out.Sample(read(each), {{"user", each.user}});
+  };
+  family(Type::kCounter, "user_commands_total", "Commands that the user's clients have sent.",
+         [](const UserUsage& each) { return each.total.commands; });
+  family(Type::kCounter, "user_command_seconds_total", "Time that these commands took to run.",
+         [](const UserUsage& each) { return static_cast<double>(each.total.ns) / 1e9; });
+  family(Type::kCounter, "user_input_bytes_total", "Bytes read from the user's clients.",
+         [](const UserUsage& each) { return each.total.input_bytes; });
+  family(Type::kCounter, "user_output_bytes_total", "Bytes sent to the user's clients.",
+         [](const UserUsage& each) { return each.total.output_bytes; });
+  family(Type::kCounter, "user_error_replies_total", "Replies to the user that are errors.",
+         [](const UserUsage& each) { return each.total.errors; });
+  family(Type::kGauge, "user_connections", "Clients that are logged in as the user.",
+         [](const UserUsage& each) { return each.connections; });
+  family(Type::kCounter, "user_closed_connections_total", "Clients of the user that have left.",
+         [](const UserUsage& each) { return each.closed_connections; });
+}
+
 void Logs(const Reports& reports, Exposition& out) {
   Histogram syncs;
   Histogram gates;
@@ -355,6 +376,7 @@ std::string HttpServer::MetricsText(const Reports& reports) {
             "Unix time of the last BGSAVE or SAVE, or of the start.",
             static_cast<double>(node.saves.last_s));
   Groups(reports, out);
+  UserMetrics(shards.shared().counters.usages.Read(UserUsages::Since::kStart), out);
   out.Begin(Type::kGauge, "loop_turn_seconds", "Mean time between a shard's looks at the clock.");
   for (size_t i = 0; i < shards.size(); ++i) {
     const auto iteration_ms = static_cast<double>(shards[i].stats().iteration_ms.get());

@@ -4,14 +4,24 @@ import contextlib
 import os
 import pathlib
 import re
+import socket
 import subprocess
 from collections.abc import Iterator
 
 from .ports import free_ports
 from .server import ROOT, Fleet
+from .wait import wait_until
 
 PROGRAM = "/usr/sbin/haproxy"
 EXAMPLE = pathlib.Path(ROOT, "tools/haproxy.cfg")
+
+
+def wait_listening(port: int) -> None:
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", port)) == 0
+
+    wait_until(listens, 60, "HAProxy listens")
 
 
 @contextlib.contextmanager

@@ -259,6 +259,7 @@ TEST_CASE("session: a duplicate reply closes only that session") {
   struct AnswersTwice final : overview::OverviewApi {
     void AnswerOverview(const overview::Question&, std::function<void(std::string)>) override {}
     overview::Gauges OverviewGauges() const override { return {}; }
+    overview::MemoryLimit DescribeLimit() const override { return {}; }
     void DescribeCluster(std::function<void(overview::ClusterFacts)> done) override {
       done({});
       done({});

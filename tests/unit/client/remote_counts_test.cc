@@ -14,7 +14,9 @@ RemoteCounts SomeCounts() {
           .rows = {{get, 3, 4, 5, 6, 7}, {FindSubcommand(*FindCommand("object"), "encoding"), 8}},
           .errors = {{"WRONGTYPE", 9}},
           .slow = {{get, 10, 11, {"GET", "key"}}},
-          .blocked = {{12, true}}};
+          .blocked = {{12, true}},
+          .busy = {{13, 14}},
+          .audits = {{FindCommand("flushall"), {"flushall", "now"}, 1, "-ERR", 15}}};
 }
 
 TEST_CASE("remote counts: they arrive as they were sent") {
@@ -32,7 +34,7 @@ TEST_CASE("remote counts: a frame is refused unless it ends with a whole record"
   int accepted = 0;
   for (size_t size = 0; size < bytes.size(); ++size)
     accepted += Decode(bytes.substr(0, size), decoded) ? 1 : 0;
-  CHECK(accepted == 5);
+  CHECK(accepted == 7);
   CHECK_FALSE(Decode(bytes + '\x7f', decoded));
 }
 

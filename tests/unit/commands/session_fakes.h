@@ -238,7 +238,7 @@ class FakeNode final : ConfigApi,
     done({.error = "This server is in no cluster", .loss = {}});
   }
   void Admit(Applicant, Done done) override { done("-ERR no node may join\r\n"); }
-  void Drain(std::string, Done done) override { done("This server is in no cluster"); }
+  void Drain(std::string, Until, Done done) override { done("This server is in no cluster"); }
   void Maintain(uint64_t, Done done) override { done("This server is in no cluster"); }
   void Undrain(std::string, Done done) override { done("This server is in no cluster"); }
   void Resize(const ResizeRequest&, Done done) override { done("This server is in no cluster"); }

@@ -55,6 +55,23 @@ struct Trio {
   std::map<raft::NodeId, NodeFacts> reports;
 };
 
+TEST_CASE("overview: the advice after a lost majority names its cost") {
+  Trio trio;
+  trio.Kill(2);
+  trio.Kill(3);
+  CHECK(trio.summary().ends_with("which may lose the latest writes."));
+  trio.topology.heals_with_misses = true;
+  CHECK(trio.summary().contains("expect either to empty the cache"));
+}
+
+TEST_CASE("overview: the summary mentions a flush for an hour") {
+  Status status = Trio().status();
+  status.flushed_ms = kNowMs - 3 * uint64_t{60'000};
+  CHECK(SummaryOf(status, FindingsOf(status)).ends_with("10 keys, after a flush 3 minutes ago."));
+  status.flushed_ms = kNowMs - 60 * uint64_t{60'000};
+  CHECK(FindingsOf(status).empty());
+}
+
 TEST_CASE("overview: a healthy cluster has no findings, and counts each key once") {
   const Trio trio;
   CHECK(trio.codes().empty());

@@ -105,7 +105,10 @@ TEST_CASE("released bytes: relayed questions and answers") {
 }
 
 TEST_CASE("released bytes: overview") {
-  CHECK(overview::Pack(overview::Question{5, 300, 7, {8}}) == U8(5, 0xac, 2, 7, 1, 8));
+  // The release skips the two members behind these, and does not send them.
+  const std::string question = U8(5, 0xac, 2, 7, 1, 8);
+  CHECK(overview::Pack(overview::Question{5, 300, 7, {8}}) == question + U8(0, 0));
+  CHECK(overview::Unpack<overview::Question>(question).value().partitions.front() == 8);
   CHECK(overview::Pack(overview::Backup{1, 2}) == U8(1, 2));
   const overview::Event event{3, "k", true, "t", ""};
   CHECK(overview::Pack(overview::NodeEventList{2, {event}}) == U8(2, 1, 3, 1, 'k', 1, 1, 't', 0));
