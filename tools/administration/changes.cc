@@ -13,6 +13,7 @@ namespace administration {
 namespace {
 
 using Progress = Session::Progress;
+using server::operations::Departure;
 
 // The server answers these requests when the control group has them, or gives up within a minute.
 constexpr uint64_t kRequestPatienceMs = 70'000;
@@ -21,9 +22,6 @@ constexpr uint64_t kRequestPatienceMs = 70'000;
 constexpr uint64_t kRefusalPatienceMs = 200;
 // A request lives only in the memory of the node that took it, until the control group has it.
 constexpr uint64_t kAskAgainAfterMs = 10'000;
-
-// The server checks one node at a time, so it would empty all but the last one before it refuses.
-constexpr char kNoNodeStays[] = "No node would be left to hold the data. Nothing was changed.";
 
 struct Nodes {
   std::vector<std::string> ids;
@@ -61,7 +59,8 @@ struct Change {
 Result<Nodes> NamedNodes(const Change& change) {
   Nodes nodes;
   for (const std::string& name : change.context.arguments.operands) {
-    if (change.context.arguments.Has("if-member") && NodesNamed(change.status, name).empty())
+    if (change.context.arguments.Has("if-member") &&
+        server::operations::MembersNamed(MembersOf(change.status), name).empty())
       continue;
     const Result<Field> node = FindNode(change.status, name);
     if (!node) return std::unexpected(node.error());
@@ -102,19 +101,12 @@ Progress Rebalancing(Field status) {
           MovesLeft(status)};
 }
 
-uint64_t CountStaying(Field status, const Nodes& going) {
-  return static_cast<uint64_t>(std::ranges::count_if(status["nodes"].items(), [&going](Field node) {
-    return !going.Has(node) && node["membership"].text() == "active";
-  }));
-}
-
-// Says what is lost if fewer nodes stay than a partition has replicas.
-std::string RedundancyWarning(Field status, const Nodes& going) {
-  const uint64_t staying = CountStaying(status, going);
-  const uint64_t wanted = status["cluster"]["replication-factor"].number();
-  if (staying >= wanted) return {};
-  return "Each partition will have only " + Count(staying) + " of its " + Count(wanted) +
-         " replicas. ";
+Status ConfirmDeparture(const Change& change, const Nodes& nodes, Departure::Kind kind) {
+  const std::vector<server::operations::Member> members = MembersOf(change.status);
+  const auto question = QuestionBefore(
+      Departure{kind, members, nodes.ids, change.status["cluster"]["replication-factor"].number()});
+  if (!question) return Fail(question.error());
+  return question->has_cost ? change.context.terminal.Confirm(question->text) : Status();
 }
 
 // Asks until the nodes are drained, or with `forget` until they are no members.
@@ -152,11 +144,8 @@ Status Empty(const Change& change, const Nodes& nodes, bool forget) {
 
 Status Drain(const Change& change, const Nodes& nodes) {
   if (nodes.ids.empty()) return change.Report("None of these nodes is a member.");
-  if (CountStaying(change.status, nodes) == 0) return Fail(kNoNodeStays);
-  if (const std::string warning = RedundancyWarning(change.status, nodes); !warning.empty()) {
-    const std::string question = warning + "Drain " + Join(nodes.names) + "?";
-    if (Status confirmed = change.context.terminal.Confirm(question); !confirmed) return confirmed;
-  }
+  if (Status agreed = ConfirmDeparture(change, nodes, Departure::Kind::kDrain); !agreed)
+    return agreed;
   if (Status emptied = Empty(change, nodes, /*forget=*/false); !emptied) return emptied;
   return change.Report((change.waits() ? "Drained " : "Draining ") + Join(nodes.names) + ".",
                        nodes);
@@ -180,11 +169,8 @@ Status Undrain(const Change& change, const Nodes& nodes) {
 
 Status Remove(const Change& change, const Nodes& nodes) {
   if (nodes.ids.empty()) return change.Report("None of these nodes is a member.");
-  if (CountStaying(change.status, nodes) == 0) return Fail(kNoNodeStays);
-  const std::string question = RedundancyWarning(change.status, nodes) +
-                               "A removed node can rejoin only with an empty dir. Remove " +
-                               Join(nodes.names) + "?";
-  if (Status confirmed = change.context.terminal.Confirm(question); !confirmed) return confirmed;
+  if (Status agreed = ConfirmDeparture(change, nodes, Departure::Kind::kRemoval); !agreed)
+    return agreed;
   if (Status moved = change.session.Avoid(nodes.ids); !moved) return moved;
   if (Status emptied = Empty(change, nodes, /*forget=*/true); !emptied) return emptied;
   return change.Report(
@@ -195,8 +181,14 @@ Status Remove(const Change& change, const Nodes& nodes) {
 Status Failover(const Change& change, const Nodes& nodes) {
   const Result<int64_t> hold_s = change.context.arguments.Number("hold", 0, 86400, 600);
   if (!hold_s) return std::unexpected(hold_s.error());
-  const Result<client::Reply> moved = change.session.Call(
-      {"CLUSTER", "HANDOVER", nodes.ids[0], "HOLD", std::to_string(*hold_s)}, kRequestPatienceMs);
+  std::vector<std::string> command = {"CLUSTER", "HANDOVER", nodes.ids[0], "HOLD",
+                                      std::to_string(*hold_s)};
+  if (const std::optional<std::string> name = change.context.arguments.Text("to")) {
+    const Result<Field> successor = FindNode(change.status, *name);
+    if (!successor) return std::unexpected(successor.error());
+    command.insert(command.end(), {"PARTITION", "0", "TO", (*successor)["id"].text()});
+  }
+  const Result<client::Reply> moved = change.session.Call(command, kRequestPatienceMs);
   if (!moved) {
     return Fail("Cannot move the leaders off " + nodes.names[0] + ": " + moved.error().message,
                 moved.error().kind);
@@ -222,7 +214,15 @@ std::string LossWithout(Field status, const Nodes& gone) {
   }
   std::string text;
   if (emptied != 0) text += Count(emptied) + " partitions will lose ALL their keys. ";
-  if (weakened != 0) text += Count(weakened) + " partitions may lose their latest writes. ";
+  // A cache serves no value that may have been deleted, so it does not continue from a minority.
+  const Field cluster = status["cluster"];
+  const bool is_cache =
+      cluster["heals-with-misses"].number() != 0 || cluster["profile"].text() == "cache";
+  if (weakened != 0) {
+    text += Count(weakened) + (is_cache
+                                   ? " partitions of this cache will probably lose ALL their keys. "
+                                   : " partitions may lose their latest writes. ");
+  }
   if (status["cluster"]["has-majority"].number() == 0)
     text += "The latest changes to users, passwords and functions may be lost. ";
   return text;
@@ -261,9 +261,11 @@ Status Recover(const Change& change, const Nodes& named) {
   }
   if (!reply) return std::unexpected(reply.error());
   const std::string outcome = Field(&*reply).text();
-  return change.Report("Gave up " + Join(gone.names) + ": " +
-                           outcome.substr(outcome.starts_with("OK ") ? 3 : 0) + ".",
-                       gone);
+  const bool empties = !loss.empty() && change.status["cluster"]["heals-with-misses"].number() != 0;
+  return change.Report(
+      "Gave up " + Join(gone.names) + ": " + outcome.substr(outcome.starts_with("OK ") ? 3 : 0) +
+          (empties ? ". A cache probably loses ALL keys of those partitions." : "."),
+      gone);
 }
 
 Status Resize(const Change& change, const std::string& verb, const std::string& value,
@@ -345,7 +347,8 @@ constexpr Option kRemoveOptions[] = {kWaitLimit, {"if-member", "", "ignore unkno
 constexpr Option kDrainOptions[] = {kWaitLimit, kMoveOptions[1], kRemoveOptions[1]};
 constexpr Option kWaitOptions[] = {kWaitLimit, {"nodes", "N", "wait for N nodes to be up, too"}};
 constexpr Option kFailoverOptions[] = {
-    {"hold", "SECONDS", "keep the leaders away for this time (default 600)"}};
+    {"hold", "SECONDS", "keep the leaders away for this time (default 600)"},
+    {"to", "NODE", "move only the master, which leads partition 0, and to this node"}};
 
 constexpr Subcommand kChangeCommands[] = {
     {"drain", "NODE...", 1, SIZE_MAX, "Move all replicas off nodes",

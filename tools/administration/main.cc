@@ -4,9 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "tools/administration/activity.h"
 #include "tools/administration/changes.h"
 #include "tools/administration/frame/context.h"
 #include "tools/administration/frame/table.h"
+#include "tools/administration/keys.h"
 #include "tools/administration/reports.h"
 #include "tools/backup/subcommands.h"
 
@@ -15,7 +17,8 @@ namespace {
 
 std::vector<Subcommand> AllCommands() {
   std::vector<Subcommand> commands;
-  for (const auto rows : {ReportCommands(), ChangeCommands(), backup::Subcommands()}) {
+  for (const auto rows : {ReportCommands(), ActivityCommands(), ChangeCommands(), KeyCommands(),
+                          backup::Subcommands()}) {
     commands.insert(commands.end(), rows.begin(), rows.end());
   }
   return commands;

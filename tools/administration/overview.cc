@@ -1,39 +1,14 @@
 #include "tools/administration/overview.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "base/json.h"
-#include "tools/administration/frame/text.h"
 
 namespace administration {
 namespace {
 
 using Type = client::Reply::Type;
-
-constexpr size_t kIdPrefixSizeMin = 4;
-
-std::vector<std::string> NamesOf(Field node) {
-  std::vector<std::string> names = {node["id"].text(), node["name"].text()};
-  const std::string hostname = node["hostname"].text();
-  for (const std::string& host :
-       {node["host"].text(), hostname, hostname.substr(0, hostname.find('.'))}) {
-    if (host.empty()) continue;
-    names.push_back(host);
-    const std::string prefix = host.find(':') == std::string::npos ? host + ":" : "[" + host + "]:";
-    for (const Field port : {node["port"], node["tls-port"]}) {
-      if (port.known()) names.push_back(prefix + port.text());
-    }
-  }
-  return names;
-}
-
-std::vector<std::string> ShownNames(const std::vector<Field>& nodes) {
-  std::vector<std::string> names;
-  for (const Field node : nodes) {
-    names.push_back(node["name"].text() + " (" + node["id"].text().substr(0, 8) + ")");
-  }
-  return names;
-}
 
 }  // namespace
 
@@ -63,8 +38,11 @@ uint64_t Field::number() const {
   return known() ? static_cast<uint64_t>(std::max<int64_t>(value_->integer, 0)) : 0;
 }
 
+double Field::real() const { return std::strtod(text().c_str(), nullptr); }
+
 base::Json Field::ToJson() const {
   if (value_->type == Type::kInteger) return value_->integer;
+  if (value_->type == Type::kDouble) return real();
   const std::vector<Field> parts = items();
   if (value_->type == Type::kArray) {
     base::Json array = base::Json::array();
@@ -79,23 +57,24 @@ base::Json Field::ToJson() const {
   return object;
 }
 
-std::vector<Field> NodesNamed(Field status, std::string_view name) {
-  std::vector<Field> found;
+std::vector<server::operations::Member> MembersOf(Field status) {
+  std::vector<server::operations::Member> members;
   for (const Field node : status["nodes"].items()) {
-    const bool is_prefix = name.size() >= kIdPrefixSizeMin && node["id"].text().starts_with(name);
-    if (is_prefix || std::ranges::count(NamesOf(node), name) != 0) found.push_back(node);
+    members.push_back({.id = node["id"].text(),
+                       .name = node["name"].text(),
+                       .host = node["host"].text(),
+                       .hostname = node["hostname"].text(),
+                       .port = node["port"].number(),
+                       .tls_port = node["tls-port"].number(),
+                       .is_active = node["membership"].text() == "active"});
   }
-  return found;
+  return members;
 }
 
 Result<Field> FindNode(Field status, std::string_view name) {
-  const std::vector<Field> found = NodesNamed(status, name);
-  if (found.size() == 1) return found.front();
-  if (found.empty()) {
-    return Fail("No node is called " + std::string(name) + ". The nodes are " +
-                Join(ShownNames(status["nodes"].items())) + ".");
-  }
-  return Fail(std::string(name) + " could mean " + Join(ShownNames(found), " or ") + ".");
+  const auto found = server::operations::FindMember(MembersOf(status), name);
+  if (!found) return Fail(found.error());
+  return status["nodes"].items()[*found];
 }
 
 Field NodeWithId(Field status, std::string_view id) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/operations/members.h"
 #include "tools/administration/frame/connector.h"
 
 namespace administration {
@@ -22,15 +23,15 @@ class Field {
   bool known() const;
   std::string text() const;
   uint64_t number() const;
+  double real() const;
   nlohmann::ordered_json ToJson() const;  // Leaves out the unknown parts of maps.
 
  private:
   const client::Reply* value_;
 };
 
-// Finds the one node that `name` means: by id, id prefix, name, address, host or first label.
-// Returns no nodes or several if the name is unknown or ambiguous.
-std::vector<Field> NodesNamed(Field status, std::string_view name);
+std::vector<server::operations::Member> MembersOf(Field status);
+// Fails if the name is unknown or ambiguous.
 Result<Field> FindNode(Field status, std::string_view name);
 
 // Returns an unknown field if the node is no member.

@@ -123,7 +123,8 @@ class Examples(case.Case):
             return subprocess.check_output([sys.argv[2], "help", *command], text=True)
 
         for path in Path(ROOT, "docs").glob("*/*.md"):
-            for command, rest in re.findall(r"(?:^|`|-- )loomcache-admin ([a-z]+)([^`#\n]*)", path.read_text(), re.M):
+            calls = re.findall(r"(?:^|`|-- )loomcache-admin ([a-z][a-z-]*)([^`#\n]*)", path.read_text(), re.M)
+            for command, rest in calls:
                 with self.subTest(f"{path.name}: {command}{rest}"):
                     known = re.findall(r"--[a-z-]+", help_on() + help_on(*{command} - {"help"}))
                     self.assertLessEqual(set(re.findall(r"--[a-z-]+", rest)), set(known))

@@ -126,6 +126,24 @@ class OneServer(AdminCase):
         self.assertNotIn("\033", self.admin("top", "--count", "1", says="COMMANDS/S"))
         self.admin("replicas", "3", code=1, says="single server")
 
+    def test_keys_of_a_pattern_go_after_a_question_and_leave_a_trail(self) -> None:
+        node = self.start(0)
+        node.call("MSET", *(word for number in range(1200) for word in (f"{'ab'[number % 2]}:{number}", 1)))
+        self.admin("delete-keys", "a:*", code=1, says="--yes")
+        self.admin("delete-keys", "a:*", "--dry-run", says="Found 600 keys")
+        self.admin("delete-keys", "a:*", "--db", "1", says="Found 0 keys")
+        self.on_terminal("delete-keys", "a:*", prompt=b"Delete 600 keys of a:* in database 0?", answer=b"n\n")
+        self.assertEqual(node.call("DBSIZE"), 1200)
+        self.assertEqual(json.loads(self.admin("delete-keys", "a:*", "--yes", "--json"))["keys"], 600)
+        self.admin("expire-keys", "b:*", "7200", "--yes", says="Made 600 keys .* expire within 2h")
+        self.assertEqual((node.call("DBSIZE"), node.call("TTL", "b:1") > 0), (600, True))
+        self.admin("audit", says=r"default +127.0.0.1:\d+.* ok +KEYSPACE DELETE a:\*.*\n.*KEYSPACE EXPIRE b:\* 7200")
+        self.admin("audit", "--match", "flush", says="No entries")
+        self.admin("users", says=r"default +1 ")
+        node.call("ACL", "SETUSER", "team", "on", ">password", "~b:1*", "+@all", "-@dangerous", "+keyspace")
+        self.admin("delete-keys", "b:*", "--yes", "--address", f"redis://team:password@127.0.0.1:{node.port}",
+                   says="Deleted 156 keys")
+
     def test_password_and_tls(self) -> None:
         key, cert = f"{self.folder}/key", f"{self.folder}/cert"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
@@ -157,9 +175,9 @@ class OneServer(AdminCase):
 
 
 class Cluster(AdminCase):
-    def form(self, count: int) -> list[server.Server]:
+    def form(self, count: int, partitions: int = 4) -> list[server.Server]:
         nodes = self.enterContext(aged.deployment_class(OPTIONS)(
-            SERVER, ELECTING, view="one-redis", nodes=count, partitions=4, threads=1, serves=["cluster"],
+            SERVER, ELECTING, view="one-redis", nodes=count, partitions=partitions, threads=1, serves=["cluster"],
             until="complete" if OPTIONS.aged else "answering", port=self.base)).servers
         for node in nodes:
             self.addCleanup(node.kill)
@@ -228,6 +246,12 @@ class Cluster(AdminCase):
         busiest = max(self.status()["nodes"], key=lambda each: each["leaders"])["name"]
         self.admin("failover", busiest, says="has handed over")
         self.eventually(lambda: (busiest, 0) in [(each["name"], each["leaders"]) for each in self.status()["nodes"]])
+
+    def test_failover_to_a_node(self) -> None:
+        self.form(3, partitions=1)
+        names = {each["leaders"]: each["name"] for each in self.status()["nodes"]}
+        self.admin("failover", names[1], "--to", names[0])
+        self.eventually(lambda: (names[0], 1) in [(each["name"], each["leaders"]) for each in self.status()["nodes"]])
 
     def test_waiting_outlives_the_node_that_was_asked(self) -> None:
         nodes = self.form(3)
