@@ -6,7 +6,7 @@ type Bytes = string;
 interface Finding { code: string; severity: string; text: Bytes; remedy: Bytes }
 
 interface ClusterNode {
-  id: string; name: Bytes; zone: Bytes | null; version: Bytes | null;
+  id: string; name: Bytes; host: Bytes | null; hostname: Bytes | null; 'http-port': number | null; zone: Bytes | null; version: Bytes | null;
   health: string; membership: string; unfit: string | null;
   'last-heard-ms': number | null; 'uptime-s': number | null; 'memory-bytes': number | null;
   'data-bytes': number | null; 'data-limit-bytes': number | null; 'disk-free-bytes': number | null;
@@ -25,8 +25,8 @@ interface Partition {
 interface Status {
   verdict: string; summary: Bytes; 'time-ms': number; findings: Finding[];
   cluster: {
-    mode: string; 'protocol-version': number;
-    self: number; 'replication-factor': number; partitions: number; keys: number; 'data-bytes': number;
+    mode: string; view: string | null; 'protocol-version': number;
+    self: number; 'http-tls': number; 'replication-factor': number; partitions: number; keys: number; 'data-bytes': number;
     rebalancing: { active: number; 'replicas-to-move': number; 'slot-moves': number; waiting: Bytes | null };
     'last-backup': { 'time-ms': number; bytes: number } | null;
   };
@@ -48,8 +48,11 @@ interface Spanning {
   together?: { pattern: Bytes; state: string }[];
   'missing-nodes': Bytes[]; scripts: (SpanningCost & { script: Bytes })[]; prefixes: (SpanningCost & { prefix: Bytes })[];
 }
-type Curve<Ratio extends string> = Record<Ratio, number> & {
-  'missing-nodes': Bytes[]; curve: (Record<Ratio, number> & { size: number; bytes: number })[];
+interface Report { complete: number; 'missing-nodes': Bytes[] }
+interface Survey { 'total-keys': number; 'sampled-keys': number }
+type Points<Ratio extends string> = (Record<Ratio, number> & { size: number; bytes: number })[];
+type Curve<Ratio extends string> = Report & Record<Ratio, number> & {
+  curve: Points<Ratio>; limit: { setting: string; 'may-begin-compressing': number; curve: Points<Ratio> } | null;
 };
 
 type IndexField = { identifier: Bytes; attribute: Bytes; type: string; flags: string[] } & Record<string, unknown>;
@@ -65,8 +68,20 @@ interface Hit { id: Bytes; score: number; extra_attributes?: Record<Bytes, Bytes
 type Info = Record<string, string>;
 
 interface SlowCommand {
-  node: Bytes; 'time-ms': number; 'duration-us': number; args: Bytes[]; client: Bytes; 'client-name': Bytes;
+  node: Bytes; 'time-ms': number; 'duration-us': number; args: Bytes[]; client: Bytes; 'client-name': Bytes; user: Bytes | null;
 }
+
+type Rates = Record<`${'commands' | 'usec' | 'input-bytes' | 'output-bytes' | 'errors'}-per-second`, number>;
+type Client = Rates & Record<'node' | 'id' | 'addr' | 'name' | 'user' | 'cmd' | 'db' | 'age' | 'idle' | 'tot-mem', Bytes>;
+type UserLoad = Rates & Record<'connections' | 'closed-connections' | 'commands' | 'usec' | 'errors', number> & { user: Bytes | null };
+
+interface AuditEntry {
+  'time-ms': number; 'last-time-ms': number; count: number; db: number; command: Bytes; outcome: Bytes;
+  node: Bytes | null; user: Bytes | null; client: Bytes | null; 'client-name': Bytes | null;
+}
+
+interface DescribedSetting { name: string; topic: Bytes; help: Bytes; shared: number; values: Record<Bytes, Bytes> }
+interface KeyspaceStep { cursor: string; progress: number; keys: number; prefixes?: [Bytes, number][]; names?: Bytes[] }
 
 interface CommandArgument { name: string; type: string; token?: string; flags?: string[]; arguments?: CommandArgument[] }
 interface CommandDoc { summary?: string; arguments?: CommandArgument[]; subcommands?: Record<string, CommandDoc> }

@@ -95,9 +95,9 @@ class Browser:
     def settle(self) -> None:
         self.wait("document.querySelector('main') && !document.querySelector('.loading, dialog')")
 
-    def load(self, port: int) -> None:
+    def load(self, port: int, scheme: str = "http", path: str = "/") -> None:
         self.evaluate("window.isOld = true")
-        self.call("Page.navigate", url=f"http://127.0.0.1:{port}/?{self.sent}")
+        self.call("Page.navigate", url=f"{scheme}://127.0.0.1:{port}{path}?{self.sent}")
         self.wait("!window.isOld && !!document.querySelector('main')")
 
     def go(self, page: str) -> None:

@@ -17,7 +17,8 @@ from loomtools.deployment import Deployment
 from loomtools.wait import wait_until
 
 SCREENSHOTS = os.environ.get("CONSOLE_SCREENSHOTS")
-PAGES = ("overview", "cluster", "cache", "keys", "indexes", "slowlog", "clients", "terminal")
+PAGES = ("overview", "cluster", "cache", "keys", "indexes", "slowlog", "clients", "users", "audit", "settings",
+         "terminal")
 MARKUP = "<script>window.broken=1</script><img/src=x/onerror=window.broken=1>"
 
 

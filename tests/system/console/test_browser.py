@@ -44,7 +44,7 @@ class Cluster(ClusterTest):
             client.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
             client.call("ECHO", MARKUP)
             client.call("CONFIG", "SET", "slowlog-log-slower-than", 10000)
-            for page in ("clients", "slowlog", "cache"):
+            for page in ("clients", "slowlog", "cache", "audit"):
                 self.browser.go(page)
                 self.browser.see(MARKUP)
             client.call("SLOWLOG", "RESET")
@@ -177,6 +177,12 @@ class Cluster(ClusterTest):
         for page in ("cache", "keys", "indexes", "slowlog"):
             self.browser.go(page)
             self.browser.see("Keys and values are hidden")
+        self.call("CONFIG", "SET", "timeout", 12345)
+        self.browser.go("audit")
+        self.browser.see("CONFIG SET")
+        self.assertNotIn("timeout", self.browser.text())
+        self.browser.go("cluster")
+        self.assertNotIn("Drain", self.browser.text())
 
     def test_each_node_has_its_charts(self) -> None:
         crowded, other = (f"127.0.0.1:{node.port}" for node in self.fleet.servers[1:])
@@ -193,7 +199,7 @@ class Cluster(ClusterTest):
         self.browser.choose("Node", "")
         self.browser.wait(f"{clients}.at(-1)?.y >= 40")
         self.browser.go("overview?node=gone")
-        self.browser.see("No node has this name")
+        self.browser.see("Unknown node gone")
 
     def test_command_line(self) -> None:
         self.browser.go("terminal")
@@ -342,7 +348,7 @@ class Tiering(ConsoleTest):
                 missed = [key for key, value in zip(keys, client.call("MGET", *keys)) if value is None]
                 client.call_all([("SET", key, chance.randbytes(4000)) for key in missed])
         self.browser.go("cache")
-        self.browser.see("of reads go to disk. With twice the memory")
+        self.browser.see("of reads go to disk. With twice the maxmemory")
         self.browser.see("of reads miss. With disk for twice the data")
         self.browser.see("of 64 MiB")
         info = self.node.info("tiering")

@@ -20,11 +20,32 @@ async function namesOf(ids) {
   return ids.map((id) => nodes.find((node) => node.id === id)?.name ?? id);
 }
 
-/** @typedef {(now: string, twice: string, half: string) => import('./dom.js').Child[]} Sentence */
+const unknown = () => empty('Not known', 'A node does not answer, or a partition has no leader.');
+
+/**
+ * Only leaders count their keys, so a report without all of them must not look like the whole.
+ * @param {Report} report
+ * @param {unknown[]} rows
+ * @param {() => import('./dom.js').Child[]} render
+ */
+async function asFarAsKnown(report, rows, render) {
+  if (report.complete) return render();
+  if (rows.length === 0) return [unknown()];
+  return [missingNodes(await namesOf(report['missing-nodes'])) || h('div', 'notice warning', 'This is incomplete, because a partition has no leader.'), ...render()];
+}
+
+/** @param {Survey} report */
+const isSampled = (report) => report['sampled-keys'] < report['total-keys'];
+
+/** @param {Survey} report @param {string} caveat */
+const basisOf = (report, caveat) => isSampled(report) && h('footer', {}, h('span', 'muted',
+    `From a sample of ${format.count(report['sampled-keys'])} of the ${format.count(report['total-keys'])} keys, and the large keys that the nodes have noticed. ${caveat}`));
+
+/** @typedef {(now: string, twice: string, half: string, what: string) => import('./dom.js').Child[]} Sentence */
 
 /** @type {Sentence} */
-const missesByMemory = (now, twice, half) =>
-  [h('b', {}, now), ` of reads miss. With twice the memory, about ${twice} would miss, and with half of it, ${half}.`];
+const missesByMemory = (now, twice, half, what) =>
+  [h('b', {}, now), ` of reads miss. With twice the ${what}, about ${twice} would miss, and with half of it, ${half}.`];
 
 /** @type {Sentence} */
 const missesByDisk = (now, twice, half) => [
@@ -32,8 +53,8 @@ const missesByDisk = (now, twice, half) => [
   'Keys and small values still need memory.'];
 
 /** @type {Sentence} */
-const diskReadsByMemory = (now, twice, half) =>
-  ['About ', h('b', {}, now), ` of reads go to disk. With twice the memory, about ${twice} would, and with half of it, ${half}.`];
+const diskReadsByMemory = (now, twice, half, what) =>
+  ['About ', h('b', {}, now), ` of reads go to disk. With twice the ${what}, about ${twice} would, and with half of it, ${half}.`];
 
 /**
  * A card with a curve of CACHE.REPORT.
@@ -45,26 +66,33 @@ const diskReadsByMemory = (now, twice, half) =>
  */
 function curveCard(title, ratio, series, sentence) {
   const chart = new LineChart(title, format.percent);
-  const text = pending();
+  const [text, basis] = [pending(), h('span')];
   chart.element.hidden = true;
 
   /** @param {Curve<Ratio>} report */
   function draw(report) {
-    const at = (/** @type {number} */ size) => report.curve.find((point) => point.size === size);
+    const {limit} = report;
+    const curve = limit?.curve ?? report.curve;
+    fill(basis, limit ? `${limit.setting} of each node` : 'the size of one copy of the keys');
+    const at = (/** @type {number} */ size) => curve.find((point) => point.size === size);
     const [half, now, twice] = [at(0.5), at(1), at(2)];
     chart.element.hidden = !now;
-    if (!half || !now || !twice) return empty('No estimate yet', 'The curve appears when clients have read enough keys.');
+    if (!half || !now || !twice) {
+      return report.complete ? empty('No estimate yet', 'The curve appears when clients have read enough keys.') : unknown();
+    }
     const bytes = (/** @type {number} */ x) => format.size(now.bytes * 2 ** x);
     const label = (/** @type {number} */ x) => x === 0 ? `${bytes(x)} (now)` : bytes(x);
-    chart.draw([{label: series, dots: true, points: report.curve.map((point) => ({x: Math.log2(point.size), y: point[ratio]}))}],
+    chart.draw([{label: series, dots: true, points: curve.map((point) => ({x: Math.log2(point.size), y: point[ratio]}))}],
         {min: -3, max: 3, ticks: [-3, -2, -1, 0, 1, 2, 3], format: label, title: label});
     // The curve is an estimate, and its error must not suggest that more room does harm.
     const present = report[ratio];
+    const mayCompress = !!limit?.['may-begin-compressing'] && half[ratio] > present;
     return h('p', 'lead', ...sentence(
-        format.percent(present), format.percent(Math.min(present, twice[ratio])), format.percent(Math.max(present, half[ratio]))));
+        format.percent(present), format.percent(Math.min(present, twice[ratio])), format.percent(Math.max(present, half[ratio])),
+        limit?.setting ?? 'room for keys'), mayCompress && ' Compression would then begin, and may leave fewer misses.');
   }
   return {
-    element: card(title, 'one copy of each key', text, chart.element),
+    element: card(title, basis, text, chart.element),
     show: (/** @type {Curve<Ratio>} */ report) => show(text, async () => [missingNodes(await namesOf(checked(report)['missing-nodes'])), draw(report)]),
     close: () => chart.close(),
   };
@@ -139,10 +167,10 @@ const largeKeys = (keys) => keys.length === 0 ? empty('No keys', 'The keys that 
 /** @param {Bytes} prefix */
 const prefixName = (prefix) => prefix ? h('code', 'name', escaped(prefix)) : h('span', 'muted', 'no prefix');
 
-/** @param {Prefix[]} rows */
-const prefixes = (rows) => rows.length === 0 ? empty('No keys', 'A prefix is the start of a key up to its first colon.') :
+/** @param {Prefix[]} rows @param {string} about Marks an estimate. @param {boolean} isComplete */
+const prefixes = (rows, about, isComplete) => rows.length === 0 ? empty('No keys', 'A prefix is the start of a key up to its first colon.') :
   table(['Prefix', '>Keys', '>Size', '>Reads', '>Hits'], rows.map((row) => [
-    prefixName(row.prefix), format.count(row.keys), format.size(row.bytes),
+    prefixName(row.prefix), ...row.keys === 0 && !isComplete ? ['?', '?'] : [about + format.count(row.keys), about + format.size(row.bytes)],
     format.compact(row.hits + row.misses), format.percent(row.hits / (row.hits + row.misses))]));
 
 /** @param {CompressionReport} report */
@@ -185,27 +213,34 @@ export function cachePage() {
   const [hot, large, prefix, across, gain] = [pending(), pending(), pending(), pending(), pending()];
   const tags = tagsCard();
   const showsData = session.showsData;
-  let surveyedMs = -Infinity;
+  let [surveyedMs, isComplete] = [-Infinity, true];
 
   async function refresh() {
     await head.refresh();
     if (!showsData) return;
-    const top = async (/** @type {string} */ topic) => (await call('CACHE.REPORT', topic)).keys;
-    await show(hot, async () => [hotKeys(await top('HOT'))]);
-    await show(across, async () => {
-      const report = await call('CACHE.REPORT', 'SPANNING');
-      return [missingNodes(await namesOf(report['missing-nodes'])), ...spanning(report), ...keptTogether(report)];
+    /** @param {HTMLElement} box @param {string} topic @param {(report: any) => import('./dom.js').Child[]} render */
+    const report = (box, topic, render) => show(box, async () => {
+      const reply = await call('CACHE.REPORT', topic);
+      isComplete &&= !!reply.complete;
+      return asFarAsKnown(reply, reply.keys ?? reply.prefixes, () => render(reply));
     });
-    if (performance.now() - surveyedMs < SURVEY_MS) return;
+    const wasComplete = isComplete;
+    isComplete = true;
+    await report(hot, 'HOT', ({keys}) => [hotKeys(keys)]);
+    await show(across, async () => {
+      const reply = await call('CACHE.REPORT', 'SPANNING');
+      return [missingNodes(await namesOf(reply['missing-nodes'])), ...spanning(reply), ...keptTogether(reply)];
+    });
+    if (performance.now() - surveyedMs < SURVEY_MS && isComplete === wasComplete) return;
     const isFirst = surveyedMs === -Infinity;
     surveyedMs = performance.now();
-    await show(large, async () => [largeKeys(await top('LARGE'))]);
-    await show(prefix, async () => [prefixes((await call('CACHE.REPORT', 'PREFIXES')).prefixes)]);
-    await show(gain, async () => compression(await call('CACHE.REPORT', 'COMPRESSION')));
+    await report(large, 'LARGE', (reply) => [largeKeys(reply.keys), basisOf(reply, 'Others may be missing.')]);
+    await report(prefix, 'PREFIXES', (reply) => [prefixes(reply.prefixes, isSampled(reply) ? '≈ ' : '', Boolean(reply.complete)), basisOf(reply, 'A rare prefix may be missing.')]);
+    await report(gain, 'COMPRESSION', compression);
     if (isFirst) await tags.count();
   }
   const reports = !showsData ? card('Hot keys, large keys, prefixes and tags', null, dataIsOff()) : h('div', 'pairs',
-      card('Hot keys', 'about the last minute', hot), card('Large keys', 'from samples', large), card('Prefixes', 'from samples', prefix),
+      card('Hot keys', 'lower bounds, from samples of the last minute', hot), card('Large keys', null, large), card('Prefixes', 'reads from samples', prefix),
       tags.element);
   return {
     content: [...head.content, reports,

@@ -1,7 +1,9 @@
 // The Cluster page: nodes by zone, the map of the partitions, and recent events.
 import {readable} from './bytes.js';
-import {badge, button, card, empty, facts, h, meter, pending, show, table} from './dom.js';
+import {badge, button, card, done, empty, facts, fill, h, meter, pending, problem, show, table} from './dom.js';
 import * as format from './format.js';
+import {rememberNodes} from './lifeline.js';
+import {nodeActions, rightsOnNodes} from './node_actions.js';
 import {verdict} from './overview.js';
 import {checked, pipeline} from './server.js';
 
@@ -16,14 +18,14 @@ const TONES = {
 /** @param {number | null} index */
 const swatchOf = (index) => index === null ? 'leaderless' : `series-${index % 6}`;
 
-/** @param {ClusterNode} node @param {number} index @param {Status} status */
-function nodeCard(node, index, status) {
+/** @param {ClusterNode} node @param {number} index @param {Status} status @param {import('./dom.js').Child[]} actions */
+function nodeCard(node, index, status, actions) {
   const [data, limit, heard] = [node['data-bytes'], node['data-limit-bytes'], node['last-heard-ms']];
   const figures = [['Leads', format.count(node.leaders)], ['Replicas', format.count(node.replicas)]];
   if (heard !== null) figures.push(['Last heard', format.moment(heard)]);
   if (node['uptime-s'] !== null) {
     figures.push(['Commands', `${format.compact(node['commands-per-second'])}/s`], ['Clients', format.count(node.clients)],
-        ['Memory', format.size(node['memory-bytes'])], ['Data', format.size(data) + (limit ? ` of ${format.size(limit)}` : '')],
+        ['Memory', format.size(node['memory-bytes'])], ['Data', format.size(data) + (limit ? ` of ${format.size(limit)}, ${format.percent((data ?? 0) / limit)}` : '')],
         ['Disk free', format.size(node['disk-free-bytes'])], ['Uptime', format.seconds(node['uptime-s'])],
         ['Event loop', `${node['event-loop-busy-percent']}% busy`]);
     if (node['io-threads']) figures.push(['I/O threads', `${node['io-threads']}, ${node['io-threads-busy-percent']}% busy`]);
@@ -33,18 +35,19 @@ function nodeCard(node, index, status) {
       h('header', {}, h('h3', {class: `swatch ${swatchOf(index)}`, title: node.id}, readable(node.name)),
           h('div', 'aside', status.nodes.length > 1 && h('a', {href: `#overview?${new URLSearchParams({node: node.name})}`}, 'Charts'),
               index === status.cluster.self && badge('this node'),
+              status.cluster.view === 'one-redis' && status.partitions[0]?.leader === index && badge('master', 'info'),
               node.membership !== 'active' && badge(node.membership, 'info'), node.unfit && badge(node.unfit, 'warning'),
               badge(node.health, TONES[node.health]))),
       facts(figures),
-      data !== null && limit !== null && meter(data / limit));
+      data !== null && limit !== null && meter(data / limit), actions.length > 0 && h('footer', {}, ...actions));
 }
 
-/** @param {Status} status */
-function zones(status) {
+/** @param {Status} status @param {(index: number) => import('./dom.js').Child[]} actionsOf */
+function zones(status, actionsOf) {
   const names = [...new Set(status.nodes.map((node) => node.zone))].sort();
   return h('div', 'zones', ...names.map((zone) => h('section', 'zone',
       h('h2', {}, zone ? `Zone ${readable(zone)}` : names.length > 1 ? 'No zone' : 'Nodes'),
-      h('div', 'nodes', ...status.nodes.map((node, i) => node.zone === zone && nodeCard(node, i, status))))));
+      h('div', 'nodes', ...status.nodes.map((node, i) => node.zone === zone && nodeCard(node, i, status, actionsOf(i)))))));
 }
 
 /**
@@ -102,6 +105,9 @@ function eventList(events) {
 /** @returns {import('./dom.js').Page} */
 export function clusterPage() {
   const [head, map, events] = [pending(), pending(), pending()];
+  const outcome = h('div');
+  /** @type {import('./node_actions.js').Events} */
+  const onAction = {onDone: (text) => refresh().then(() => fill(outcome, done(text))), onRefused: (error) => fill(outcome, problem(error))};
   let page = 0;
 
   /**
@@ -129,9 +135,13 @@ export function clusterPage() {
 
   async function refresh() {
     const [status, recent] = await pipeline([['OVERVIEW', 'STATUS'], ['OVERVIEW', 'EVENTS', 'COUNT', 50]]);
-    await show(head, () => [verdict(checked(status), false), zones(status)]);
+    const rights = await rightsOnNodes();
+    await show(head, () => {
+      rememberNodes(checked(status));
+      return [verdict(status, false), zones(status, (index) => nodeActions(index, status, rights, onAction))];
+    });
     await show(map, () => partitionMap(checked(status)));
     await show(events, () => [eventList(checked(recent))]);
   }
-  return {content: [head, card('Partitions', 'slots coloured by leader', map), card('Recent events', null, events)], refresh};
+  return {content: [outcome, head, card('Partitions', 'slots coloured by leader', map), card('Recent events', null, events)], refresh};
 }

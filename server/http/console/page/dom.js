@@ -112,8 +112,14 @@ export function problem(error) {
   return h('div', {class: 'notice critical', role: 'alert'}, message);
 }
 
-export const dataIsOff = () => empty('Keys and values are hidden',
-    'To show them, set ', h('code', {}, 'http-console-data yes'), ' on this node. Each user then sees what their ACL rules allow.');
+export const dataIsOff = (title = 'Keys and values are hidden') => empty(title,
+    'To show them, set ', h('code', {}, 'http-console-data yes'), ' on this node. Each user can then see and do what their ACL rules allow.');
+
+/** @param {string} text */
+export const done = (text) => h('div', {class: 'notice ok', role: 'status'}, text);
+
+/** @param {string} text @param {number} ratio */
+export const progress = (text, ratio) => h('div', {class: 'progress', role: 'status'}, text, meter(ratio));
 
 /** @param {Bytes[]} names */
 export const missingNodes = (names) => names.length > 0 &&
@@ -177,7 +183,7 @@ export function meter(ratio) {
 }
 
 /**
- * Opens a modal form. It closes when `action` succeeds, and shows the error otherwise.
+ * Opens a modal form. It closes when `action` succeeds, and shows the error otherwise. Returns its parts.
  * @param {string} title
  * @param {Child[]} children
  * @param {string} verb
@@ -200,8 +206,8 @@ export function ask(title, children, verb, action, kind = 'primary') {
     submit.disabled = false;
     if (dialog.open) focused.focus();
   };
-  dialog.append(form('stack', run, h('h2', {}, title), ...children, error,
-      h('footer', {}, verb !== 'Close' && button('Cancel', () => dialog.close()), submit)));
+  const cancel = button('Cancel', () => dialog.close());
+  dialog.append(form('stack', run, h('h2', {}, title), ...children, error, h('footer', {}, verb !== 'Close' && cancel, submit)));
   dialog.addEventListener('close', () => {
     dialog.remove();
     restoreFocus();
@@ -209,4 +215,5 @@ export function ask(title, children, verb, action, kind = 'primary') {
   document.body.append(dialog);
   dialog.showModal();
   /** @type {HTMLElement | null} */ (dialog.querySelector('textarea, input:not([type=checkbox])'))?.focus();
+  return {dialog, submit, cancel};
 }

@@ -38,9 +38,9 @@ export async function collectionView(key, type, starts, reload) {
     const change = edit && !(row[edit.column] instanceof Cut) && button('Edit', () => {
       const value = editor(type.columns[edit.column], cells[edit.column], 8);
       ask(`Edit the ${type.noun}`, [edit.column > 0 && summaryOf(row.slice(0, 1)), value.element], 'Save', () => edit.run(key, cells, value.read()).then(reload));
-    }, 'quiet');
+    }, 'quiet edit');
     const remove = () => ask(`Delete this ${type.noun}?`, [summaryOf(row)], 'Delete', () => type.remove(key, cells).then(reload), 'danger');
-    return h('span', {}, change ?? null, button('Delete', remove, 'quiet'));
+    return h('span', {}, change ?? null, button('Delete', remove, 'quiet remove'));
   }
   /** @param {import('./collections.js').Collection} collection */
   function add(collection) {
@@ -56,5 +56,5 @@ export async function collectionView(key, type, starts, reload) {
   previous.disabled = starts.length === 1;
   further.disabled = next === null;
   return h('div', {}, rows.length === 0 ? empty('Nothing on this page') : table([...type.columns, '>'], rows.map((row) => [...row.map(cellView), actions(row)])),
-      h('footer', {}, h('span', 'muted', `Page ${starts.length}`), previous, further, 'add' in type && button(`Add ${type.noun}`, () => add(type), 'primary')));
+      h('footer', {}, h('span', 'muted', `Page ${starts.length}`), previous, further, 'add' in type && button(`Add ${type.noun}`, () => add(type), 'primary add')));
 }

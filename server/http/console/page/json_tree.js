@@ -33,13 +33,13 @@ function actions(part, {reload}) {
   const edit = text !== null && button('Edit', () => {
     const value = editor('Value, as JSON', json.indented(visibleJson(text)), isBranch(part) ? 18 : 4);
     ask('Edit the value', [cellView(part.path), value.element], 'Save', () => json.replace(part, value.read()).then(reload));
-  }, 'quiet');
+  }, 'quiet edit');
   const remove = text !== null && parent && button('Delete', () => {
     const warning = !parent.parent && parent.length === 1 && h('p', 'muted', 'The document becomes empty, so its key is deleted too.');
     ask(`Delete this ${childNoun(parent)}?`, [cellView(part.path), cellView(visibleJson(text)), warning], 'Delete',
         () => json.remove(part).then(reload), 'danger');
-  }, 'quiet');
-  return h('span', 'actions', isBranch(part) && button('Add', add, 'quiet'), edit, remove);
+  }, 'quiet remove');
+  return h('span', 'actions', isBranch(part) && button('Add', add, part.kind === 'array' ? 'quiet append' : 'quiet add'), edit, remove);
 }
 
 /** @param {json.Part} part */

@@ -1,15 +1,14 @@
-// The Keys page: a search on the left, and the chosen key on the right.
+// The Keys page: a search or the tree of prefixes on the left, and the chosen key on the right.
 import {escaped, unescaped} from './bytes.js';
 import {COLLECTIONS, editor} from './collections.js';
-import {ask, button, card, dataIsOff, empty, field, fill, form, h, input, loading, select, show} from './dom.js';
+import {ask, button, card, dataIsOff, empty, field, fill, form, h, input, loading, progress, select, show} from './dom.js';
 import {FAMILIES, typeBadge} from './families.js';
 import * as format from './format.js';
-import {Cut, Failure, checked, onKeys, pipeline, session} from './server.js';
+import {findPage, isExactName} from './key_search.js';
+import {changePattern, prefixTree} from './patterns.js';
+import {Failure, checked, may, onKeys, pipeline, session} from './server.js';
 import {showKey} from './value.js';
 
-const KEYS_PER_PAGE = 50;
-// A rare pattern would otherwise scan the whole keyspace with one click.
-const SCANS_PER_PAGE = 25;
 const CORE_TYPES = ['string', ...Object.keys(COLLECTIONS)].map((kind) => [kind, kind]);
 
 /** @param {Bytes} key @param {number} database */
@@ -17,22 +16,10 @@ export const keyLink = (key, database) =>
   h('a', {class: 'name', href: `#keys?${new URLSearchParams({db: String(database), key})}`}, escaped(key) || '(empty name)');
 
 /**
- * SCAN cannot stop within a reply, so a page may be somewhat longer than asked.
- * @param {string} cursor
- * @param {Bytes[]} filter
+ * The text that finds exactly these bytes within a pattern.
+ * @param {Bytes} bytes
  */
-async function scanPage(cursor, filter) {
-  /** @type {Set<Bytes | Cut>} */
-  const keys = new Set();
-  for (let scans = 0; scans < SCANS_PER_PAGE && keys.size < KEYS_PER_PAGE; scans++) {
-    const count = keys.size === 0 && scans > 0 ? Math.min(2000, KEYS_PER_PAGE << scans) : KEYS_PER_PAGE;
-    const [[next, found]] = await onKeys(['SCAN', cursor, 'COUNT', count, ...filter]);
-    for (const key of found) keys.add(key);
-    cursor = next;
-    if (cursor === '0') break;
-  }
-  return {next: cursor, keys: /** @type {Bytes[]} */ ([...keys].filter((key) => !(key instanceof Cut))).sort()};
-}
+const quotedInPattern = (bytes) => escaped(bytes).replace(/[*?[]/g, '\\$&');
 
 /** @param {(key: Bytes) => void} onCreated */
 function createKey(onCreated) {
@@ -63,26 +50,45 @@ function createKey(onCreated) {
 export function keysPage(parameters) {
   if (!session.showsData) return {content: [card('Keys', null, dataIsOff())]};
   session.database = Number(parameters.get('db') ?? session.database) || 0;
-  const pattern = input({type: 'search', placeholder: 'Pattern, such as user:*', 'aria-label': 'Pattern'});
+  const pattern = input({type: 'search', placeholder: 'Name, or a pattern such as user:*', 'aria-label': 'Pattern', value: parameters.get('pattern') ?? ''});
   const type = select('Type', [['', 'All types'], ...CORE_TYPES, ...Object.entries(FAMILIES).map(([kind, {label}]) => [kind, label])]);
+  type.value = parameters.get('type') ?? '';
   const database = input({type: 'number', min: '0', max: '1023', required: '', value: String(session.database)});
-  const [list, detail] = [h('div'), h('section', 'card detail')];
-  /** The cursors at which the pages up to the current one begin. */
-  let cursors = ['0'];
-  /** @type {Bytes[]} */
-  let filter = [];
-  let loads = 0;
+  const [list, detail, outcome, tools, creation] = [h('div'), h('section', 'card detail'), h('div'), h('header'), h('span')];
+  const readSearch = () => ({text: pattern.value, pattern: unescaped(pattern.value || '*', true), name: unescaped(pattern.value), type: type.value});
+  let search = readSearch();
+  let showsTree = parameters.has('tree');
+  let chosen = parameters.get('key');
+  /**
+   * The cursors at which the pages up to the current one begin.
+   * @type {string[]}
+   */
+  let cursors = history.state?.cursors ?? ['0'];
+  let [loads, isOpen] = [0, true];
 
-  const chooseNone = () => fill(detail, empty('No key is chosen', 'Choose a key to see and change its value.'));
+  /** The address holds all of the search, so that Back returns to it. */
+  function remember() {
+    if (!isOpen) return;
+    const all = {db: String(session.database), pattern: search.text || null, type: search.type || null, tree: showsTree ? '' : null, key: chosen};
+    const given = /** @type {string[][]} */ (Object.entries(all).filter(([, value]) => value !== null));
+    history.replaceState({cursors}, '', `#keys?${new URLSearchParams(given)}`);
+  }
+
+  function chooseNone() {
+    chosen = null;
+    fill(detail, empty('No key is chosen', 'Choose a key to see and change its value.'));
+  }
   /** @param {Bytes} key */
   function open(key) {
     const box = h('div', {}, loading());  // A slow reply for an earlier key fills a box that is gone.
+    chosen = key;
+    remember();
     fill(detail, box);
     showKey(box, key, load);
     detail.scrollIntoView({block: 'nearest'});
   }
 
-  /** @param {Bytes} key @param {unknown} kind */
+  /** @param {Bytes} key @param {unknown} [kind] */
   function keyRow(key, kind) {
     const row = button('', () => {
       for (const other of list.querySelectorAll('[aria-current]')) other.removeAttribute('aria-current');
@@ -93,24 +99,66 @@ export function keysPage(parameters) {
     return row;
   }
 
+  /** @param {string} text */
+  function searchFor(text) {
+    [pattern.value, type.value] = [text, ''];
+    submit();
+  }
+
+  /** The buttons must change what the list shows. But KEYSPACE knows no types, and takes `list[3]` for a pattern. */
+  async function drawTools() {
+    const change = (/** @type {'Delete' | 'Expire'} */ verb) => button(`${verb} all…`, () => changePattern(verb, search.pattern, (notice) => {
+      fill(outcome, notice);
+      cursors = ['0'];
+      load();
+    }), 'quiet');
+    const changes = h('span');
+    fill(tools, button(showsTree ? 'Show as a list' : 'Show as a tree', () => {
+      showsTree = !showsTree;
+      load();
+    }, 'quiet'), changes);
+    if (showsTree || !search.text.includes('*') || search.type) return;
+    const {name} = search;  // It fits each rule for keys that covers the whole pattern.
+    const [deletes, expires, deletesOne, expiresOne] =
+        await may(['KEYSPACE', 'DELETE', 0, '*'], ['KEYSPACE', 'EXPIRE', 0, '*', 1], ['DEL', name], ['EXPIRE', name, 1]);
+    fill(changes, expires && expiresOne && change('Expire'), deletes && deletesOne && change('Delete'));
+  }
+
+  /** @param {HTMLElement} box @param {number} turn */
+  async function listPage(box, turn) {
+    const [state, found] = [h('div'), h('div', 'scroll keys')];
+    let isStopped = false;
+    const stop = button('Stop', () => isStopped = true, 'quiet');
+    const {next, keys} = await findPage(search, cursors[cursors.length - 1], (sofar, scanned, total) => {
+      if (sofar.length !== found.childElementCount) fill(found, ...sofar.map((key) => keyRow(key)));
+      fill(state, progress(`Searched about ${format.count(scanned)}${total ? ` of ${format.count(total)}` : ''} keys`, total ? scanned / total : 0));
+      if (!stop.isConnected) fill(box, found, h('div', 'padded loading', state, stop));
+      return isOpen && turn === loads && !isStopped;
+    });
+    const kinds = await pipeline(keys.slice(0, 500).map((key) => ['TYPE', key]), {database: session.database});
+    const previous = button('Previous', () => cursors.pop() && load());
+    const further = button(isStopped && next !== '0' ? 'Search on' : 'Next', () => cursors.push(next) && load());
+    previous.disabled = cursors.length === 1;
+    further.disabled = next === '0';
+    let none = empty('No match so far', 'Only a part of the keys has been searched.');
+    if (next === '0') none = empty('No keys found', 'Try another pattern, type or database.');
+    if (isExactName(search)) none = empty('No key has this name', button('Find the keys that contain it', () => searchFor(`*${search.text}*`), 'quiet'));
+    return [keys.length ? h('div', 'scroll keys', ...keys.map((key, i) => keyRow(key, kinds[i]))) : none,
+      h('footer', {}, h('span', 'muted', `Page ${cursors.length}: ${format.plural(keys.length, 'key')}`), previous, further)];
+  }
+
   async function load() {
     const turn = ++loads;
+    remember();
+    drawTools().catch(() => {});  // The list shows the same failure.
+    if (showsTree) {
+      return fill(list, h('div', 'scroll keys', prefixTree('', {keyRow: (key) => keyRow(key), list: (prefix) => searchFor(`${quotedInPattern(prefix)}*`)})));
+    }
     const box = h('div', {}, loading());
     const hadFocus = list.contains(document.activeElement);
     fill(list, box);
-    await show(box, async () => {
-      const {next, keys} = await scanPage(cursors[cursors.length - 1], filter);
-      const kinds = await pipeline(keys.slice(0, 500).map((key) => ['TYPE', key]), {database: session.database});
-      const previous = button('Previous', () => cursors.pop() && load());
-      const further = button(keys.length || next === '0' ? 'Next' : 'Search on', () => cursors.push(next) && load());
-      previous.disabled = cursors.length === 1;
-      further.disabled = next === '0';
-      const none = next === '0' ? empty('No keys found', 'Try another pattern, type or database.') :
-        empty('No match so far', 'Only a part of the keys has been searched.');
-      return [keys.length ? h('div', 'scroll keys', ...keys.map((key, i) => keyRow(key, kinds[i]))) : none,
-        h('footer', {}, h('span', 'muted', `Page ${cursors.length}: ${format.plural(keys.length, 'key')}`), previous, further)];
-    });
-    if (hadFocus && turn === loads) box.querySelector('button')?.focus();
+    await show(box, () => listPage(box, turn));
+    return hadFocus && turn === loads && box.querySelector('button')?.focus();
   }
 
   /** Other pages use the database too, so it changes only if the server accepts it. */
@@ -123,36 +171,46 @@ export function keysPage(parameters) {
       checked((await pipeline([['SELECT', wanted]]))[0]);
       if (!box.isConnected) return [];  // The user has chosen again, or left the page.
       session.database = wanted;
-      search();
+      submit();
       return [];
     });
   }
 
-  function search() {
+  function submit() {
     if (!database.reportValidity()) return;
     if (session.database !== database.valueAsNumber) {
       chooseDatabase();
       return;
     }
-    filter = ['MATCH', unescaped(pattern.value || '*', true), ...(type.value ? ['TYPE', type.value] : [])];
+    search = readSearch();
+    showsTree &&= search.text === '' && !search.type;
     cursors = ['0'];
+    fill(outcome);
     load();
   }
-  for (const control of [type, database]) control.addEventListener('change', search);
+  for (const control of [type, database]) control.addEventListener('change', submit);
   list.addEventListener('keydown', ({key, target}) => {
     if (!(target instanceof HTMLElement) || !target.matches('.key')) return;
     const neighbour = key === 'ArrowDown' ? target.nextElementSibling : key === 'ArrowUp' && target.previousElementSibling;
     if (neighbour instanceof HTMLElement) neighbour.focus();
   });
 
-  search();
-  const linked = parameters.get('key');
-  if (linked === null) chooseNone();
-  else open(linked);
-  const create = button('New key', () => createKey((key) => {
-    open(key);
-    load();
-  }));
-  return {content: [form('bar search', search, pattern, type, h('label', 'inline', 'Database', database), h('button', 'primary', 'Search'), create),
-    h('div', 'browser', h('section', {class: 'card', 'aria-label': 'Keys found'}, list), detail)]};
+  /** A new key's name is not known yet, so any pattern of the user's will do. */
+  async function offerActions() {
+    const adds = Object.values(COLLECTIONS).map(({add}) => add(['', '']).slice(0, 1));
+    fill(creation, (await may(['SET'], ['JSON.SET'], ...adds)).includes(true) && button('New key', () => createKey((key) => {
+      open(key);
+      load();
+    })));
+  }
+
+  load();
+  if (chosen === null) chooseNone();
+  else open(chosen);
+  offerActions().catch(() => {});  // The list shows the same failure.
+  return {
+    content: [form('bar search', submit, pattern, type, h('label', 'inline', 'Database', database), h('button', 'primary', 'Search'), creation), outcome,
+      h('div', 'browser', h('section', {class: 'card', 'aria-label': 'Keys found'}, tools, list), detail)],
+    close: () => isOpen = false,
+  };
 }

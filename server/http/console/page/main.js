@@ -1,14 +1,17 @@
 // The frame of the console: login, navigation, the theme, and the refresh of the open page.
-import {clientsPage, slowLogPage} from './activity.js';
+import {auditPage, clientsPage, slowLogPage, usersPage} from './activity.js';
 import {cachePage} from './cache.js';
 import {clusterPage} from './cluster.js';
 import {button, field, fill, form, h, input, problem} from './dom.js';
 import {clock} from './format.js';
 import {indexesPage} from './indexes.js';
 import {keysPage} from './keys.js';
+import {forgetNodes, rememberNodes, silenceNotice, watchOwnNode} from './lifeline.js';
 import {overviewPage} from './overview.js';
-import {Failure, pipeline, session} from './server.js';
+import {Failure, call, may, pipeline, session} from './server.js';
+import {settingsPage} from './settings.js';
 import {forgetHistory, terminalPage} from './terminal.js';
+import {forgetDrafts} from './value.js';
 
 const REFRESH_MS = 5000;
 /** @type {{id: string, title: string, open: (parameters: URLSearchParams) => import('./dom.js').Page}[]} */
@@ -20,10 +23,14 @@ const PAGES = [
   {id: 'indexes', title: 'Indexes', open: indexesPage},
   {id: 'slowlog', title: 'Slow log', open: slowLogPage},
   {id: 'clients', title: 'Clients', open: clientsPage},
+  {id: 'users', title: 'Users', open: usersPage},
+  {id: 'audit', title: 'Audit trail', open: auditPage},
+  {id: 'settings', title: 'Settings', open: settingsPage},
   {id: 'terminal', title: 'Command line', open: terminalPage},
 ];
 
 const main = h('main', {tabindex: '-1'});
+const silence = h('div');
 const links = PAGES.map(({id, title}) => h('a', {href: `#${id}`}, title));
 const brand = () => h('div', 'brand', h('img', {src: 'console/icon.svg', alt: ''}), 'LoomCache');
 /**
@@ -37,7 +44,7 @@ function openPage() {
   const [id, query] = location.hash.slice(1).split('?');
   const chosen = PAGES.find((each) => each.id === id) ?? PAGES[0];
   const page = chosen.open(new URLSearchParams(query));
-  const [state, trouble, content] = [h('span', 'state'), h('div'), h('div', 'stack', ...page.content)];
+  const [state, trouble, content] = [h('span', 'state'), h('div', 'trouble'), h('div', 'stack', ...page.content)];
   const showsData = session.showsData;
   let [timer, isBusy, isOpen] = [0, false, true];
 
@@ -73,7 +80,7 @@ function openPage() {
   }};
   document.title = `${chosen.title} · LoomCache`;
   links.forEach((link, i) => link.setAttribute('aria-current', PAGES[i] === chosen ? 'page' : 'false'));
-  fill(main, h('div', 'bar heading', h('h1', {}, chosen.title), state), trouble, content);
+  fill(main, h('div', 'bar heading', h('h1', {}, chosen.title), state), silence, trouble, content);
   refresh();
 }
 
@@ -101,6 +108,8 @@ function showFrame() {
   fill(document.body, h('div', 'frame', h('aside', {}, brand(), h('nav', {'aria-label': 'Pages'}, ...links), account), main));
   session.onLoggedOut = () => showLogin(new Failure('Your login is no longer valid. Log in again.'));
   openPage();
+  const status = ['OVERVIEW', 'STATUS', 'BRIEF'];
+  may(status).then(async ([isAllowed]) => isAllowed && rememberNodes(await call(...status))).catch(() => {});
 }
 
 /** @param {unknown} [reason] */
@@ -109,6 +118,8 @@ function showLogin(reason) {
   current = null;
   Object.assign(session, {login: null, database: 0, onLoggedOut: () => {}});
   forgetHistory();
+  forgetDrafts();
+  forgetNodes();
   const user = input({name: 'user', placeholder: 'default', autocomplete: 'username'});
   const password = input({name: 'password', type: 'password', autocomplete: 'current-password'});
   const error = h('div', {}, !!reason && problem(reason));
@@ -137,5 +148,10 @@ addEventListener('hashchange', () => {
 document.addEventListener('visibilitychange', () => current?.refresh());
 prefersDark.addEventListener('change', () => applyTheme());
 applyTheme();
+watchOwnNode((silentSinceMs) => {
+  fill(silence, silentSinceMs !== null && silenceNotice(silentSinceMs));
+  main.classList.toggle('silent', silentSinceMs !== null);
+  if (silentSinceMs === null) current?.refresh();
+});
 // A server without a password needs no login.
 pipeline([]).then(showFrame, (error) => showLogin(error.status === 401 ? null : error));

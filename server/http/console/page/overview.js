@@ -3,6 +3,7 @@ import {readable} from './bytes.js';
 import {LineChart} from './charts.js';
 import {badge, card, fill, h, missingNodes, pending, problem, select, show, tile} from './dom.js';
 import * as format from './format.js';
+import {rememberNodes} from './lifeline.js';
 import {checked, pipeline} from './server.js';
 
 const HOUR_MS = 3600000;
@@ -34,8 +35,28 @@ export function verdict(status, withFindings = true) {
           h('span', {}, `${readable(finding.text)} `, h('span', 'muted', readable(finding.remedy)))))));
 }
 
-/** @param {Status} status */
-function tiles({cluster, nodes, 'time-ms': now}) {
+/**
+ * The fullest node is the first to evict or to refuse writes.
+ * @param {ClusterNode[]} nodes
+ */
+function fullnessTile(nodes) {
+  const share = (/** @type {ClusterNode} */ node) => (node['data-bytes'] ?? 0) / (node['data-limit-bytes'] ?? NaN);
+  const [fullest] = nodes.filter((node) => node['data-limit-bytes']).sort((a, b) => share(b) - share(a));
+  if (!fullest) return tile('Memory full', '–', 'no limit is set');
+  return tile('Memory full', format.percent(share(fullest)),
+      `${format.size(fullest['data-bytes'])} of ${format.size(fullest['data-limit-bytes'])}${nodes.length > 1 ? ' on the fullest node' : ''}`);
+}
+
+/** @param {Sample[]} samples @param {number} intervalMs */
+function hitTile(samples, intervalMs) {
+  const sum = (/** @type {'hits' | 'misses'} */ name) => samples.reduce((total, sample) => total + sample[name], 0);
+  const reads = sum('hits') + sum('misses');
+  return tile('Hit rate', format.percent(sum('hits') / reads), `of ${format.compact(reads)} reads in ${format.seconds(samples.length * intervalMs / 1000)}`);
+}
+
+/** @param {Status} status @param {HTMLElement} hits */
+function tiles({cluster, nodes, findings, 'time-ms': now}, hits) {
+  const isPartial = findings.some((finding) => finding.code === 'no-leader');
   const versions = [...new Set(nodes.flatMap((node) => node.version ? [readable(node.version)] : []))];
   const backup = cluster['last-backup'];
   const copies = cluster['replication-factor'];
@@ -43,7 +64,9 @@ function tiles({cluster, nodes, 'time-ms': now}) {
       tile('Nodes up', `${nodes.filter((node) => node.health === 'up').length} of ${nodes.length}`,
           `version ${versions.join(', ')}${cluster.mode === 'single' ? '' : `, protocol ${cluster['protocol-version']}`}`),
       tile('Partitions', format.count(cluster.partitions), cluster.mode === 'single' ? 'single server' : `${format.plural(copies, 'replica')} each`),
-      tile('Keys', format.count(cluster.keys), `${format.size(cluster['data-bytes'])} ${cluster.mode === 'single' ? 'of data' : 'in one copy'}`),
+      tile('Keys', format.count(cluster.keys),
+          isPartial ? 'as far as known without a leader' : `${format.size(cluster['data-bytes'])} ${cluster.mode === 'single' ? 'of data' : 'in one copy'}`),
+      fullnessTile(nodes), hits,
       tile('Last backup', backup ? `${format.seconds((now - backup['time-ms']) / 1000)} ago` : 'None',
           backup ? format.size(backup.bytes) : 'none is recorded'));
 }
@@ -93,6 +116,7 @@ export function overviewPage(parameters) {
   offerNodes(node, [], parameters.get('node') ?? '');
   const head = pending();
   const note = h('div');
+  const hits = h('div', 'holder', hitTile([], 0));
   const range = select('Period', [['60', 'Last hour'], ['15', 'Last 15 minutes'], ['5', 'Last 5 minutes']]);
   const charts = CHARTS.map((spec) => ({spec, chart: new LineChart(spec.title, spec.format, spec.scale), legend: h('span', 'legend')}));
   const grid = h('div', 'charts', ...charts.map(({spec, chart, legend}) => card(spec.title, legend, chart.element)));
@@ -100,6 +124,7 @@ export function overviewPage(parameters) {
   function draw() {
     const end = samples.at(-1)?.['time-ms'] ?? Date.now();
     const shown = samples.filter((sample) => sample['time-ms'] >= end - Number(range.value) * 60000);
+    fill(hits, hitTile(shown, intervalMs));
     const axis = timeAxis(Math.min(shown[0]?.['time-ms'] ?? end, end - 30000), end);
     for (const {spec, chart, legend} of charts) {
       const series = Object.entries(spec.lines)
@@ -122,7 +147,10 @@ export function overviewPage(parameters) {
     const request = ++requests;
     const [status, history] = await pipeline([
       ['OVERVIEW', 'STATUS', 'BRIEF'], ['OVERVIEW', 'HISTORY', 'SINCE', since, ...node.value ? ['NODE', node.value] : []]]);
-    await show(head, () => [verdict(checked(status)), tiles(status)]);
+    await show(head, () => {
+      rememberNodes(checked(status));
+      return [verdict(status), tiles(status, hits)];
+    });
     if (request !== requests) return undefined;  // The samples may be those of another node.
     offerNodes(node, status.nodes?.map((/** @type {ClusterNode} */ each) => each.name) ?? [], node.value);
     grid.hidden = history instanceof Error;

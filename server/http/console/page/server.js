@@ -85,13 +85,14 @@ function parseReplies(wire, exact) {
 /**
  * Runs the commands on one connection. An error reply is returned as a Failure, and a failed request throws one.
  * @param {Command[]} commands
- * @param {{database?: number, exact?: boolean}} options
+ * @param {{database?: number, exact?: boolean, dryRun?: boolean}} options
  */
-export async function pipeline(commands, {database = 0, exact = false} = {}) {
+export async function pipeline(commands, {database = 0, exact = false, dryRun = false} = {}) {
   const bulk = (/** @type {Bytes | number} */ word) => `$${String(word).length}\r\n${word}\r\n`;
   const body = toArray(commands.map((words) => `*${words.length}\r\n${words.map(bulk).join('')}`).join(''));
   if (body.length > 1 << 20) throw new Failure('The console sends at most 1 MiB at a time.', 413);
   const headers = new Headers({'X-Console': '1', 'X-Console-Database': String(database)});
+  if (dryRun) headers.set('X-Console-Dry-Run', '1');
   const {login} = session;
   if (login) {
     headers.set('X-Console-User', encodeURIComponent(login.user));
@@ -104,7 +105,7 @@ export async function pipeline(commands, {database = 0, exact = false} = {}) {
     response = await fetch('console/run', {method: 'POST', headers, body, signal: abort.signal});
     wire = fromArray(new Uint8Array(await response.arrayBuffer()));
   } catch {
-    throw new Failure('This node does not answer. If it is down, open the console of another node.', 0);
+    throw new Failure('This node does not answer.', 0);
   } finally {
     clearTimeout(timer);
   }
@@ -114,6 +115,13 @@ export async function pipeline(commands, {database = 0, exact = false} = {}) {
   session.showsData = response.headers.get('X-Console-Data') === 'yes';
   return parseReplies(wire, exact);
 }
+
+/**
+ * Whether the user may send each of the commands through the console. None of them runs.
+ * @param {Command[]} commands
+ * @returns {Promise<boolean[]>}
+ */
+export const may = (...commands) => pipeline(commands, {dryRun: true});
 
 /**
  * Throws the reply if it is an error.

@@ -1,8 +1,8 @@
 // The card of the tags with the most keys. The server keeps only hashes of tags in its index, so the page asks keys for theirs.
 import {escaped, unescaped} from './bytes.js';
-import {ask, button, card, empty, field, fill, h, input, meter, pending, showLatest, table} from './dom.js';
+import {ask, button, card, done, empty, field, fill, h, input, meter, pending, showLatest, table} from './dom.js';
 import * as format from './format.js';
-import {Failure, checked, onKeys, pipeline, session} from './server.js';
+import {Failure, checked, may, onKeys, pipeline, session} from './server.js';
 
 const SAMPLE_KEYS = 1000;
 const BATCH_KEYS = 100;
@@ -47,7 +47,7 @@ async function countTags() {
 }
 
 export function tagsCard() {
-  const [list, outcome] = [pending(), h('div')];
+  const [list, outcome, actions] = [pending(), h('div'), h('span')];
 
   /** @param {Bytes} tag */
   function invalidate(tag) {
@@ -55,22 +55,24 @@ export function tagsCard() {
     ask('Invalidate a tag', [field('Tag', name), h('p', 'muted', `This deletes every key of database ${session.database} that has the tag.`)],
         'Invalidate', async () => {
           const [deleted] = await onKeys(['CACHE.INVALIDATE', unescaped(name.value)]);
-          fill(outcome, h('div', {class: 'notice ok', role: 'status'}, `Invalidated ${format.plural(deleted, 'key')}.`));
+          fill(outcome, done(`Invalidated ${format.plural(deleted, 'key')}.`));
           count();
         }, 'danger');
   }
 
   /** @returns {Promise<void>} */
   const count = () => showLatest(list, async () => {
+    const [mayInvalidate] = await may(['CACHE.INVALIDATE', 'tag']);
+    fill(actions, mayInvalidate && button('Invalidate a tag…', () => invalidate(''), 'quiet'));
     const {counts, inspected, total} = await countTags();
     const isExact = inspected >= total;
     const largest = [...counts].filter(([, keys]) => isExact || keys >= SIGHTINGS_MIN).sort((a, b) => b[1] - a[1]).slice(0, 10);
     const rows = largest.map(([tag, keys]) => [
       h('code', 'name', escaped(tag)), isExact ? format.count(keys) : `about ${format.count(Number((keys * total / inspected).toPrecision(2)))}`,
-      meter(keys / largest[0][1]), button('Invalidate', () => invalidate(tag), 'quiet')]);
+      meter(keys / largest[0][1]), mayInvalidate && button('Invalidate', () => invalidate(tag), 'quiet')]);
     const none = counts.size === 0 ? empty('No tags found', 'CACHE.SET and CACHE.TAG add tags.') : empty('No large tags', 'All tags in the sample are rare.');
     const basis = `From ${isExact ? '' : `${format.count(inspected)} of `}the ${format.plural(total, 'key')} of database ${session.database}`;
     return [rows.length === 0 ? none : table(['Tag', '>Keys', '', '>'], rows), h('footer', {}, h('span', 'muted', basis), button('Count again', count, 'quiet'))];
   });
-  return {element: card('Largest tags', button('Invalidate a tag…', () => invalidate(''), 'quiet'), outcome, list), count};
+  return {element: card('Largest tags', actions, outcome, list), count};
 }

@@ -151,7 +151,7 @@ export function terminalPage() {
     line.value = '';
     const name = text.split(/\s/)[0].replace(/["']/g, '').toUpperCase();
     if (name === 'CLEAR') fill(log);
-    else if (DANGEROUS.includes(name)) ask(`Run ${name}?`, [h('p', {}, 'This command can delete data or stop the node.')], 'Run', async () => run(text), 'danger');
+    else if (DANGEROUS.includes(name) || /^\W*keyspace\W+(delete|expire)/i.test(text)) ask(`Run ${name}?`, [h('p', {}, 'This command can delete data or stop the node.')], 'Run', async () => run(text), 'danger');
     else run(text);
   }
 
