@@ -92,7 +92,7 @@ void AuditTrail::PutOwn(const AuditEntry& entry, Change change) {
   change_ = std::max(change_, change);
 }
 
-// Returns false if the entry is no news.
+// Returns false if the trail already has this state of the entry, or a later one.
 bool AuditTrail::Put(const AuditEntry& entry) {
   const auto state = [](const AuditEntry& each) {
     return std::pair(each.outcome != AuditEntry::kUnknown, each.count);
