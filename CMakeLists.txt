@@ -70,6 +70,7 @@ loom_library(loom_storage FOLDERS storage EXCLUDE "/failpoints_o(n|ff).cc$" REPL
                   PkgConfig::XXHASH PkgConfig::LZ4 PkgConfig::ISAL ${LZF_LIBRARY})
 loom_library(loom_cluster FOLDERS server/cluster EXCLUDE "/cluster/(peer|forwarding)/" LINK loom_api loom_logging)
 loom_library(loom_redis FOLDERS server/transfer/redis LINK loom_api)
+loom_library(loom_changes FOLDERS server/transfer/changes LINK loom_redis)
 loom_library(loom_peer FOLDERS server/cluster/peer LINK loom_cluster loom_forwarding loom_io)
 loom_library(loom_host FOLDERS server/partition/host LINK loom_replica loom_participant)
 loom_library(loom_api FOLDERS server/api LINK loom_replica loom_scripting)
@@ -115,7 +116,7 @@ if(TARGET PkgConfig::JEMALLOC)
   target_compile_definitions(loom_io PRIVATE LOOM_JEMALLOC)
 endif()
 loom_share_headers(loom_commands loom_shard loom_node loom_transfer loom_observe loom_partition loom_replica
-                   loom_client loom_transaction loom_cluster loom_redis loom_peer loom_host
+                   loom_client loom_transaction loom_cluster loom_redis loom_changes loom_peer loom_host
                    loom_participant loom_forwarding loom_api loom_families loom_main)
 add_executable(loomcache)
 target_link_libraries(loomcache PRIVATE loom_main)

@@ -13,6 +13,8 @@
 #include <tuple>
 #include <vector>
 
+#include "base/hybrid_clock.h"
+
 namespace server {
 
 // It is stored and sent in lists, so it cannot gain members.
@@ -33,12 +35,13 @@ struct AuditEntry {
   std::string outcome{kUnknown};  // Or kOk, or the code of an error.
   uint64_t count = 1;             // With the repetitions.
   uint64_t last_ms = 0;           // The time of the last of them.
+  base::Stamp moment = 0;         // The command's changes have later stamps.
 
   bool operator==(const AuditEntry&) const = default;
   static auto Fields(auto& self) {
     return std::tie(self.time_ms, self.node, self.number, self.kind, self.user, self.client,
                     self.client_name, self.database, self.command, self.outcome, self.count,
-                    self.last_ms);
+                    self.last_ms, self.moment);
   }
 };
 

@@ -23,6 +23,7 @@ struct ReplicaOptions {
   bool wants_keys = true;
   bool wants_functions = true;
   bool takes_incomplete = false;  // It checks the file for kRdbAuxMissing.
+  bool wants_base = false;        // It continues the file with CHANGES; see base_mark.h.
 };
 
 struct SyncRequest {

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "base/hybrid_clock.h"
 #include "base/memory_budget.h"
 #include "server/api/audit_trail.h"
 #include "server/api/busy_scripts.h"
@@ -51,6 +52,7 @@ struct NodeCounters {
   Shortages shortages;
   MapsOfClients maps_of_clients;
   AuditTrail audit;
+  base::HybridClock clock;
   UserUsages usages;
 };
 

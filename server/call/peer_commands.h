@@ -97,6 +97,10 @@ inline constexpr Command kTransactionWrite = {
 inline constexpr Command kSlotChunk = {
     "slots.chunk", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
+// Carries a ChangesStep.
+inline constexpr Command kChangesStep = {
+    "changes.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
 }
@@ -113,7 +117,7 @@ inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
         &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable,
-        &kUploadPiece, &kUploadFinish, &kUploadDrop}) {
+        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep}) {
     if (command->name == name) return command;
   }
   return nullptr;

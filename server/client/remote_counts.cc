@@ -15,7 +15,7 @@ auto NumbersOfRow(auto& row) {
 }
 
 auto FieldsOfAudit(auto& audit) {
-  return std::tie(audit.client, audit.database, audit.args, audit.error);
+  return std::tie(audit.client, audit.database, audit.args, audit.error, audit.moment);
 }
 
 std::string_view TakeCountsText(base::Reader& in) { return in.TakeBytes(in.Take<uint32_t>()); }
@@ -96,7 +96,8 @@ void RemoteCounts::Clear() {
 //   2 u8 | command text | client u64 | ns u64 | arguments u8 | each a text
 //   3 u8 | blocked client u64 | has_timeout u8
 //   4 u8 | client u64 | ns u64
-//   5 u8 | command text | client u64 | database i32 | arguments u32 | each a text | error text
+//   5 u8 | command text | client u64 | database i32 | arguments u32 | each a text | error text |
+//          moment u64
 void Encode(const RemoteCounts& counts, std::string& out) {
   const auto put = [&out](const auto&... each) { (base::PutFields(each, out), ...); };
   put(counts.hits, counts.misses);

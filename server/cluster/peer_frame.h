@@ -44,6 +44,7 @@ enum class PeerFrame : uint8_t {
   kChallenge = 32,    // See link_proof.h for these three.
   kProof = 33,
   kRefusal = 34,  // "1" if the sender belongs to a cluster, else "0".
+  kClock = 35,    // stamp u64. It precedes the frames that were queued at that stamp.
 };
 
 }  // namespace server

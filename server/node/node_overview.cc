@@ -290,13 +290,14 @@ void NodeOverview::HandOverFor(const overview::Question& question) const {
 
 overview::Gauges NodeOverview::ReadGauges() const {
   const overview::ClusterFacts facts = RegistryFacts();
-  return {facts.backup, facts.losses, pending_.all()};
+  return {facts.backup, facts.continuous_backups, facts.losses, pending_.all()};
 }
 
 overview::ClusterFacts NodeOverview::RegistryFacts() const {
   overview::ClusterFacts facts;
   facts.own_id = node_.status.Summary().id;
   facts.backup = Recorded<overview::Backup>(node_.definitions, overview::kBackupDefinition);
+  facts.continuous_backups = overview::ContinuousBackupsIn(*node_.definitions.all());
   const Registry* registry = node_.membership.registry();
   if (registry == nullptr) return facts;
   const auto acknowledged =

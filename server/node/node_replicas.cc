@@ -190,6 +190,7 @@ PartitionHost::Options NodeReplicas::OptionsOf(storage::PartitionId id, raft::No
   static_assert(kDatabasesMax <= storage::kDatabases);
   options.partition.databases = static_cast<int>(settings_.databases);
   options.partition.clustered = settings_.cluster_enabled;
+  options.partition.clock = &shards_[0].state().counters.clock;
   options.partition.log_effects = settings_.appendonly || settings_.cluster_enabled;
   options.initial.voters = std::move(founders);
   const PartitionHost::Live live = LiveOptionsOf(settings_, partitions_);

@@ -66,6 +66,8 @@ void FrameRouter::OnFrame(const std::string& from, raft::NodeId from_id,
     case PeerFrame::kRelay:
       return env_.inbox.OnClientFrame(from_id, static_cast<PeerFrame>(frame.header.kind),
                                       frame.header.partition, frame.payload);
+    case PeerFrame::kClock:
+      return env_.state.counters.clock.Observe(base::Reader(frame.payload).Take<base::Stamp>());
     case PeerFrame::kBusy:
       if (frame.payload.starts_with('\1')) env_.busy.MarkBusy(env_.state.time.monotonic_ms);
       if (frame.payload.size() <= 1) return;

@@ -186,7 +186,8 @@ std::unique_ptr<PeerLink> OutgoingLinks::MakeLink(const discovery::Endpoint& end
                                   .resolver = env_.resolver,
                                   .identity = identity_,
                                   .owner = *this,
-                                  .flush_needed = flush_needed_};
+                                  .flush_needed = flush_needed_,
+                                  .clock = &env_.state.counters.clock};
   return std::make_unique<PeerLink>(context, endpoint, env_.state.settings->bind_source_addr);
 }
 

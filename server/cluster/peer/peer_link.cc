@@ -156,13 +156,26 @@ void PeerLink::QueueHeartbeats(bool even_none) {
 }
 
 void PeerLink::Flush() {
-  while (socket_ && sending_bytes_ == 0 && queue_.bytes() != 0 && queue_.Take(writing_)) {
+  while (socket_ && sending_bytes_ == 0 && queue_.bytes() != 0) {
+    QueueClock();
+    if (!queue_.Take(writing_)) break;
     const std::optional<size_t> sent = socket_->TryWrite(writing_);
     if (!sent) return Close();
     bytes_sent_ += writing_.size();
     if (*sent < writing_.size()) SendLater(writing_.Copy(*sent));
   }
   writing_.Clear();  // It may share entries.
+}
+
+// The frame goes first, so that the peer's clock is ahead of whatever has caused the others.
+void PeerLink::QueueClock() {
+  if (context_.clock == nullptr || context_.clock->last() == sent_stamp_ || !up()) return;
+  sent_stamp_ = context_.clock->last();
+  std::string payload;
+  base::PutInteger(sent_stamp_, payload);
+  std::string frame;
+  raft::AppendFrame(context_.identity.HeaderFor(PeerFrame::kClock), payload, frame);
+  queue_.urgent().insert(0, frame);
 }
 
 // The socket is full. The queue waits until these bytes have been written.
@@ -188,6 +201,7 @@ void PeerLink::Break(Retry retry, bool port_closed) {
   node_ = raft::kNobody;
   ack_watch_ = {};
   queue_.Clear();
+  sent_stamp_ = 0;
   heartbeats_ = {};
   heartbeat_replies_ = {};
   carries_ordered = false;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hybrid_clock.h"
 #include "discovery/endpoint.h"
 #include "raft/frame.h"
 #include "server/cluster/peer/heartbeat_rows.h"
@@ -48,6 +49,7 @@ class PeerLink final : public Socket::User {
     const LocalIdentity& identity;
     Owner& owner;
     bool& flush_needed;  // The link sets it when it has frames to send or sent bytes to count.
+    const base::HybridClock* clock = nullptr;  // Null for a link that carries no changes.
   };
 
   // See Dialler::Target for `source`.
@@ -130,6 +132,7 @@ class PeerLink final : public Socket::User {
   void OnAnnouncement(std::string_view text);
   void OnEnded(Socket::End) override { Close(); }
   void OnTlsFailed(const std::string& why) override { context_.owner.OnTlsFailed(*this, why); }
+  void QueueClock();
   void SendLater(std::string bytes);
   void Break(DialSchedule::Retry retry, bool port_closed = false);
 
@@ -146,6 +149,7 @@ class PeerLink final : public Socket::User {
   AckWatch ack_watch_;
 
   uint64_t announced_version_ = 0;  // The last one sent on this connection.
+  base::Stamp sent_stamp_ = 0;      // Likewise.
   Heartbeats heartbeats_;
   Heartbeats heartbeat_replies_;
   SendQueue queue_;

@@ -81,7 +81,8 @@ AuditEntry AuditEntryHere(const ShardState& state) {
   const auto now_ms = static_cast<uint64_t>(state.time.wall_ms);
   return {.time_ms = now_ms,
           .node = state.clustered() && self != nullptr ? overview::DisplayName(*self) : "",
-          .last_ms = now_ms};
+          .last_ms = now_ms,
+          .moment = state.counters.clock.Now(state.time.wall_ms)};
 }
 
 }  // namespace

@@ -84,9 +84,15 @@ std::vector<Finding> ChecklistOf(const Status& status) {
                     std::string(item.text) + " " + ListOfNodes(status, nodes) + ".",
                     std::string(item.remedy), nodes});
   }
-  if (!status.cluster.backup && !status.is_cache)
-    open.push_back({"never-backed-up", Severity::kWarning, "The store has never been backed up.",
-                    "Schedule loomcache-admin backup, and try a restore."});
+  if (status.is_cache || !status.cluster.continuous_backups.empty()) return open;
+  constexpr const char* kRemedy = "Run loomcache-admin backup --continuous, and try a restore.";
+  if (status.cluster.backup) {
+    open.push_back({"no-continuous-backup", Severity::kWarning,
+                    "A mistake would lose all writes since the last backup.", kRemedy});
+  } else {
+    open.push_back(
+        {"never-backed-up", Severity::kWarning, "The store has never been backed up.", kRemedy});
+  }
   return open;
 }
 

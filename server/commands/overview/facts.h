@@ -11,6 +11,7 @@
 
 #include "base/field_codec.h"
 #include "raft/core/types.h"
+#include "server/api/definition_set.h"
 #include "server/api/healing_status.h"
 
 namespace server::overview {
@@ -131,6 +132,23 @@ struct Backup {
   static auto Fields(auto& self) { return std::tie(self.time_ms, self.bytes); }
 };
 
+// The shared definition that CHANGES STORED sets to a packed list of ContinuousBackup.
+inline constexpr std::string_view kContinuousBackupsDefinition = "backup/continuous";
+
+struct ContinuousBackup {
+  std::string name;
+  uint64_t until_ms = 0;  // The newest moment that it can restore.
+
+  static auto Fields(auto& self) { return std::tie(self.name, self.until_ms); }
+};
+
+inline std::vector<ContinuousBackup> ContinuousBackupsIn(const DefinitionSet& definitions) {
+  const Definition* const definition = definitions.Find(kContinuousBackupsDefinition);
+  if (definition == nullptr) return {};
+  return Unpack<std::vector<ContinuousBackup>>(definition->bytes)
+      .value_or(std::vector<ContinuousBackup>());
+}
+
 // The shared definition that OVERVIEW ACKNOWLEDGE sets to a packed ClusterFacts::newest_loss.
 inline constexpr std::string_view kAcknowledgedDefinition = "loss/acknowledged";
 
@@ -157,6 +175,7 @@ struct ClusterFacts {
   uint64_t slot_moves = 0;
   std::string waiting;  // Why no wanted slot move is running.
   std::optional<Backup> backup;
+  std::vector<ContinuousBackup> continuous_backups;
   bool peers_unprotected = false;  // See PeerAccess::IsUnprotected.
   Losses losses;
   uint64_t newest_loss = 0;  // A revision of the registry.

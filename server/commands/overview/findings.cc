@@ -384,6 +384,15 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
                         "The last backup is " + Counted(hours, "hour") + " old.",
                         "Run loomcache-admin backup FILE, and check any scheduled backup."});
   }
+  for (const ContinuousBackup& each : cluster.continuous_backups) {
+    constexpr uint64_t kMinuteMs = 60'000;
+    if (status.now_ms <= each.until_ms + 10 * kMinuteMs) continue;
+    findings.push_back(
+        {"continuous-backup-behind", Severity::kWarning,
+         "The continuous backup " + each.name + " lacks the last " +
+             Counted((status.now_ms - each.until_ms) / kMinuteMs, "minute") + ".",
+         "Read its log. If it has ended for good, send CHANGES FORGET " + each.name + "."});
+  }
   if (cluster.rebalancing() && IsRebalancingStuck(status)) {
     const std::string reason = cluster.waiting.empty() ? "" : " (" + cluster.waiting + ")";
     findings.push_back(

@@ -49,6 +49,7 @@ struct Question {
 // The overview's part of /metrics.
 struct Gauges {
   std::optional<Backup> backup;
+  std::vector<ContinuousBackup> continuous_backups;
   Losses losses;
   std::vector<PendingTask> tasks;
 };

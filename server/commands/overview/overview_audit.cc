@@ -21,6 +21,7 @@ std::string_view WithoutArguments(std::string_view command) {
 void WriteAuditEntry(const AuditEntry& entry, bool hides_arguments, resp::Writer& out) {
   MapReply map(out);
   map.Number("time-ms", entry.time_ms);
+  map.Number("moment-us", entry.moment);
   map.TextIfSet("node", entry.node);
   map.TextIfSet("user", entry.user);
   map.TextIfSet("client", entry.client);

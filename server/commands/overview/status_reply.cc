@@ -65,6 +65,13 @@ void WriteCluster(const Status& status, const Topology& topology, const Settings
   map.Number("heals-with-misses", status.heals_with_misses ? 1 : 0);
   map.Text("healing", WordOf(cluster.healing.state));
   WriteRebalancing(cluster, map.Key("rebalancing"));
+  resp::Writer& list = map.Key("continuous-backups");
+  list.Array(cluster.continuous_backups.size());
+  for (const ContinuousBackup& each : cluster.continuous_backups) {
+    MapReply continuous(list);
+    continuous.Text("name", each.name);
+    continuous.Number("until-ms", each.until_ms);
+  }
   if (!cluster.backup) return map.Key("last-backup").Null();
   MapReply backup(map.Key("last-backup"));
   backup.Number("time-ms", cluster.backup->time_ms);

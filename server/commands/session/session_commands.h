@@ -6,6 +6,7 @@
 #include <span>
 
 #include "server/call/command.h"
+#include "server/commands/changes.h"
 #include "server/commands/cluster/cluster_commands.h"
 #include "server/commands/keys/key_patterns.h"
 #include "server/commands/keys/unreadable.h"
@@ -35,11 +36,12 @@ constexpr auto JoinRows(const Command (&... families)[kSizes]) {
   return rows;
 }
 
-inline constexpr auto kSessionRows = JoinRows(
-    kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands, kServerCommands,
-    kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands, kLatencyCommands,
-    kReplacedCommands, kReplicationCommands, kClusterCommands, kSentinelCommands,
-    kKeyReportCommands, kOverviewCommands, kUnreadableCommands, kKeyPatternCommands);
+inline constexpr auto kSessionRows =
+    JoinRows(kConnectionCommands, kClientCommands, kAclCommands, kTransactionCommands,
+             kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
+             kLatencyCommands, kReplacedCommands, kReplicationCommands, kClusterCommands,
+             kSentinelCommands, kKeyReportCommands, kOverviewCommands, kUnreadableCommands,
+             kKeyPatternCommands, kChangesCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

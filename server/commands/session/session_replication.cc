@@ -58,6 +58,7 @@ std::string SetReplicaOption(std::string_view name, std::string_view value,
   } else if (EqualsIgnoreCase(name, "capa")) {
     if (EqualsIgnoreCase(value, "psync2")) options.psync2 = true;
     if (EqualsIgnoreCase(value, "loomcache-incomplete")) options.takes_incomplete = true;
+    if (EqualsIgnoreCase(value, "loomcache-base")) options.wants_base = true;
   } else if (EqualsIgnoreCase(name, "version")) {
     // Only Valkey has this option.
     options.valkey_9 = ParseInteger(value.substr(0, value.find('.'))) >= 9;

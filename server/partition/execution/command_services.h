@@ -61,6 +61,7 @@ class CommandServices {
   virtual void OnNested(const Command& /*command*/, uint64_t /*ticks*/,
                         std::string_view /*error*/) {}
   virtual void OnAudited(const NestedAudit& /*audit*/) {}
+  virtual base::Stamp Moment() { return 0; }  // It precedes all entries that are sealed later.
   // A transaction that this shard has coordinated has looked up keys. Its participants count none.
   virtual void OnLookups(uint64_t /*hits*/, uint64_t /*misses*/) {}
 };

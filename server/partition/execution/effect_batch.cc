@@ -15,6 +15,7 @@ namespace server {
 namespace {
 
 constexpr char kVersion = 1;
+constexpr char kVersionWithStamp = 2;
 constexpr size_t kHeaderBytes = 1 + sizeof(int64_t);
 constexpr size_t kEffectHeaderBytesMax = 3 + sizeof(uint32_t);
 constexpr char kMarkerTag = '\xff';
@@ -118,6 +119,12 @@ void EffectBatch::Truncate(size_t bytes) {
   EndReservation();
 }
 
+void EffectBatch::EndWith(base::Stamp stamp) {
+  assert(!empty());
+  (pieces_.empty() ? bytes_ : pieces_.front()).front() = kVersionWithStamp;
+  base::PutInteger(stamp, bytes_);
+}
+
 std::string EffectBatch::Take() {
   last_taken_bytes_ = std::min(bytes(), kExpectedBytesMax);
   reserved_end_ = 0;
@@ -132,7 +139,12 @@ std::string EffectBatch::Take() {
 }
 
 EffectBatchReader::EffectBatchReader(std::string_view payload) : parser_(NoLimits()) {
-  if (payload.size() < kHeaderBytes || payload[0] != kVersion) return;
+  if (payload.size() >= kHeaderBytes + sizeof stamp_ && payload[0] == kVersionWithStamp) {
+    stamp_ = base::Reader(payload.substr(payload.size() - sizeof stamp_)).Take<base::Stamp>();
+    payload.remove_suffix(sizeof stamp_);
+  } else if (payload.size() < kHeaderBytes || payload[0] != kVersion) {
+    return;
+  }
   std::memcpy(&now_ms_, payload.data() + 1, sizeof now_ms_);
   rest_ = payload.substr(kHeaderBytes);
   valid_ = true;

@@ -1,10 +1,10 @@
 // Encodes the effects of one event loop iteration as the payload of a log entry.
 //
-//   entry payload, little-endian:  version u8 | now_ms i64 | effect*
+//   entry payload, little-endian:  version u8 | now_ms i64 | effect* | in version 2: stamp u64
 //   effect:                        database | size u32 | a RESP array of bulk strings
 //
 // The database is as in database_field.h, or the byte 255 for a marker (digest_task.h, ledger.h,
-// borrowed_arguments.h, kPositionMarker).
+// borrowed_arguments.h, log_readers.h, kPositionMarker).
 //
 // An effect is most often the command as the client sent it, so logging it is one copy.
 //
@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hybrid_clock.h"
 #include "resp/parser.h"
 
 namespace server {
@@ -36,8 +37,9 @@ class EffectBatch {
   size_t bytes() const { return pieces_bytes_ + bytes_.size(); }
   void AddRaw(int database, std::string_view resp_command, int64_t now_ms);
   void AddCommand(int database, std::span<const std::string_view> args, int64_t now_ms);
-  void Truncate(size_t bytes);  // To an earlier result of bytes().
-  std::string Take();           // The payload; the batch is empty afterwards.
+  void Truncate(size_t bytes);      // To an earlier result of bytes().
+  void EndWith(base::Stamp stamp);  // Only Take may follow. The batch must not be empty.
+  std::string Take();               // The payload; the batch is empty afterwards.
 
   // Makes space for that many more bytes, so that adding them copies nothing. It lasts until
   // EndReservation, Truncate or Take.
@@ -64,6 +66,7 @@ class EffectBatchReader {
   explicit EffectBatchReader(std::string_view payload);
   bool valid() const { return valid_; }
   int64_t now_ms() const { return now_ms_; }
+  base::Stamp stamp() const { return stamp_; }  // 0 if it has none.
   // False at the end, or when the payload is malformed (valid() is false then).
   bool Next(int& database, resp::Parser::Command& command);
 
@@ -71,6 +74,7 @@ class EffectBatchReader {
   std::string_view rest_;
   resp::Parser parser_;
   int64_t now_ms_ = 0;
+  base::Stamp stamp_ = 0;
   bool valid_ = false;
 };
 

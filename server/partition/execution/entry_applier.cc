@@ -13,6 +13,7 @@
 #include "server/partition/execution/borrowed_arguments.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/execution/ledger.h"
+#include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/split_move.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
@@ -98,6 +99,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
   // A new leader applies uncommitted entries. It must not reveal them if it is deposed.
   uncommitted_index_ = entry.index > state_.core().commit() ? entry.index : 0;
   EffectBatchReader reader(*entry.payload);
+  if (reader.stamp() != 0) state_.clock().Observe(reader.stamp());
   EffectsAhead effects(reader, state_.keyspace());
   const bool is_incomplete = entry.index <= omissions_.last_index();
   EffectPosition at{entry.index, 0};
@@ -130,6 +132,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
       if (lack_.bytes != 0) break;
       continue;
     }
+    if (database == kMarkerDatabase && args[0] == kReaderMarker) continue;
     if (database == kMarkerDatabase) {
       const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
       assert(marker && "unknown marker in the log");

@@ -13,6 +13,7 @@
 #include "server/call/ticks.h"
 #include "server/partition/execution/effects_by_key.h"
 #include "server/partition/execution/ledger.h"
+#include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/savepoint.h"
 #include "storage/keyspace/change_count.h"
@@ -445,6 +446,8 @@ void Execution::LogAsIs(int database) {
   assert(running_ != nullptr);
   wrote_ = true;
   storage::CountChanges(state_.keyspace(), 1);
+  if (running_->command->Has(kAllKeys)) [[unlikely]]
+    LogReaders(state_, entry_).MarkKeys();
   if (LogByKey(state_, database, running_->args, entry_)) return;
   entry_.Add(database, running_->args, running_->raw);
 }
@@ -495,8 +498,9 @@ void Execution::OnNested(const Request& request, uint64_t ticks, std::string_vie
                         : services_.OnNested(command, ticks, error);
   if (!IsAudited(command)) [[likely]]
     return;
-  const NestedAudit audit =
+  NestedAudit audit =
       NestedAudit::Of(command, request.args, request.database, request.caller, error);
+  audit.moment = services_.Moment();
   savepoint_ != nullptr ? savepoint_->ran().Add(audit) : services_.OnAudited(audit);
 }
 

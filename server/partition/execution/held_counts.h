@@ -29,6 +29,7 @@ class HeldCounts {
   }
 
   void Add(NestedAudit audit) {
+    if (!audits_.empty()) audit.moment = audits_.front().moment;  // The run is one change.
     if (audits_.size() < kAuditsMax && !std::ranges::contains(audits_, audit))
       audits_.push_back(std::move(audit));
   }

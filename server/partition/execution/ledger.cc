@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/partition/execution/log_readers.h"
 #include "storage/keyspace/staged_value.h"
 
 namespace server {
@@ -25,7 +26,9 @@ std::string EncodeRecord(const LedgerRecord& record) {
   return bytes;
 }
 
-LedgerRecord DecodeRecord(std::string_view bytes) {
+}  // namespace
+
+LedgerRecord DecodeLedgerRecord(std::string_view bytes) {
   base::Reader in(bytes);
   LedgerRecord record;
   base::TakeFields(in, record);
@@ -34,8 +37,6 @@ LedgerRecord DecodeRecord(std::string_view bytes) {
   assert(in.AtEnd() && "a record in the ledger does not parse");
   return record;
 }
-
-}  // namespace
 
 std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace) {
   const storage::Item* item =
@@ -46,26 +47,25 @@ std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& ke
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
   const std::string_view bytes = LedgerBytesOf(base::EncodeFields(id), state_.keyspace());
   if (bytes.empty()) return std::nullopt;
-  return DecodeRecord(bytes);
+  return DecodeLedgerRecord(bytes);
 }
 
 void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {
   const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
   records.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
     if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
-    if (storage::StagedValue::OwnsKey(item.key())) return;
-    visit(DecodeStored<TransactionId>(item.key()), DecodeRecord(item.loaded().string()));
+    if (item.key() == kReadersKey || storage::StagedValue::OwnsKey(item.key())) return;
+    visit(DecodeStored<TransactionId>(item.key()), DecodeLedgerRecord(item.loaded().string()));
   });
 }
 
 void Ledger::Put(const TransactionId& id, const LedgerRecord& record) {
-  Log(id, EncodeRecord(record));
+  Log(base::EncodeFields(id), EncodeRecord(record));
 }
 
-void Ledger::Erase(const TransactionId& id) { Log(id, ""); }
+void Ledger::Erase(const TransactionId& id) { Log(base::EncodeFields(id), ""); }
 
-void Ledger::Log(const TransactionId& id, std::string_view record) {
-  const std::string key = base::EncodeFields(id);
+void Ledger::Log(std::string_view key, std::string_view record) {
   const std::string_view marker[] = {kLedgerMarker, key, record};
   entry_.Add(kMarkerDatabase, marker);
   ApplyLedgerMarker(marker, state_.keyspace());

@@ -50,16 +50,20 @@ class Ledger {
   void Put(const TransactionId& id, const LedgerRecord& record);
   void Erase(const TransactionId& id);
   void LogNothing() { Erase({}); }
+  void Log(std::string_view key, std::string_view record);  // Of any kind.
 
  private:
-  void Log(const TransactionId& id, std::string_view record);
-
   PartitionState& state_;
   OpenEntry& entry_;
 };
 
 // Returns the encoded record, or nothing if there is none. `key` is the encoded id.
 std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace);
+
+LedgerRecord DecodeLedgerRecord(std::string_view bytes);
+inline bool IsPreparedRecord(std::string_view bytes) {
+  return bytes.starts_with(static_cast<char>(LedgerRecord::Kind::kPrepared));
+}
 
 void ApplyLedgerMarker(std::span<const std::string_view> marker, storage::Keyspace& keyspace);
 

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hybrid_clock.h"
 #include "server/call/command.h"
 #include "server/partition/execution/caller.h"
 
@@ -34,6 +35,7 @@ struct NestedAudit {
   std::string error;
   uint64_t client = 0;  // As in Caller, like the next.
   raft::NodeId counted_by = raft::kNobody;
+  base::Stamp moment = 0;  // See AuditEntry.
 
   bool operator==(const NestedAudit&) const = default;
 };

@@ -8,6 +8,7 @@
 
 #include "server/call/call.h"
 #include "server/partition/execution/borrowed_arguments.h"
+#include "server/partition/execution/log_readers.h"
 
 namespace server {
 namespace {
@@ -70,6 +71,8 @@ void OpenEntry::Seal() {
   if (empty()) return;
   // A former replica's first own write ends the history that it shared with its master.
   if (!state_.follows_master()) SetMasterPosition({});
+  if (!batch_.empty() && HasReaders(state_.keyspace())) [[unlikely]]
+    batch_.EndWith(state_.clock().Next(state_.wall_ms()));
   raft::Payload payload;
   if (!batch_.empty()) payload = std::make_shared<const std::string>(batch_.Take());
   if (listener_ != nullptr && payload) listener_->OnSealed(*payload);

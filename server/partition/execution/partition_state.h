@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "base/hybrid_clock.h"
 #include "base/memory_budget.h"
 #include "raft/replica.h"
 #include "server/call/call.h"
@@ -31,7 +32,8 @@ struct PartitionOptions {
   bool clustered = false;
   // Without a leader, a gated reply fails with GateFailure::kUnknown after this time.
   int64_t unknown_after_ms = 1500;
-  base::BudgetRef memory;  // The process's.
+  base::BudgetRef memory;              // The process's.
+  base::HybridClock* clock = nullptr;  // The node's. Null: the partition has its own.
 };
 
 class PartitionState {
@@ -100,6 +102,7 @@ class PartitionState {
   void FollowTime(const IterationTime& time) { time_ = &time; }
   // Runs `work` with the wall clock set to `wall_ms`.
   void RunAsOf(int64_t wall_ms, base::FunctionRef<void()> work);
+  base::HybridClock& clock() { return options_.clock != nullptr ? *options_.clock : own_clock_; }
   int64_t wall_ms() const { return time_->wall_ms; }
   uint64_t monotonic_ms() const { return time_->monotonic_ms; }
   uint64_t slow_ms() const { return time_->slow_ms(); }
@@ -116,6 +119,7 @@ class PartitionState {
   PartitionOptions options_;
   std::unique_ptr<storage::Keyspace> keyspace_;
   std::unique_ptr<raft::Replica> replica_;
+  base::HybridClock own_clock_;
   IterationTime own_time_;
   const IterationTime* time_ = &own_time_;
   uint64_t node_lease_end_ms_ = UINT64_MAX;

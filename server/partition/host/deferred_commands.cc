@@ -13,6 +13,8 @@
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
+#include "server/partition/host/change_steps.h"
+#include "server/partition/host/partition_host.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
 #include "server/partition/replica/memory_shortage.h"
 #include "storage/keyspace/tiering/compressor.h"
@@ -144,6 +146,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   }
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
   if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
+  if (command.command == &commands::kChangesStep) return RunChanges(std::move(command));
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
   if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
@@ -283,6 +286,20 @@ void DeferredCommands::RunChunk(Deferred command) {
                    error.what);
   };
   const Gate gate = ReceiveChunk(partition_, std::move(*chunk), outcome.reply, report);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+}
+
+// A reader follows a log whatever its slots are, but it attaches to the partitions of one map.
+void DeferredCommands::RunChanges(Deferred command) {
+  std::optional<ChangesStep> step;
+  if (!command.call->transaction)
+    step = base::DecodeFields<ChangesStep>(command.call->steps[0].args[1]);
+  if (!step || !partition_.CanPropose())
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  if (step->kind != ChangesStep::Kind::kRead && command.caller.slot_epoch != slot_epoch())
+    return command.answer(Outcome::Misrouted());
+  Outcome outcome;
+  const Gate gate = RunChangesStep(partition_, *step, status_.host().logged(), outcome.reply);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 

@@ -86,6 +86,7 @@ class DeferredCommands {
   void AwaitRoom(Deferred command, size_t bytes, bool has_waited);
   void RunStep(Deferred command, bool has_waited);
   void RunChunk(Deferred command);
+  void RunChanges(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
   void RequeueLockWaiters();
   void RefuseRemoteWaiting();

@@ -4,6 +4,7 @@
 #include <cassert>
 
 #include "base/field_codec.h"
+#include "server/partition/execution/log_readers.h"
 
 namespace server {
 namespace {
@@ -137,6 +138,8 @@ void PartitionHost::Tick(uint64_t monotonic_ms) {
   snapshots_.Tick(monotonic_ms);
   verifier_.Tick(monotonic_ms);
   deferred_.Tick(monotonic_ms);
+  if (partition_.CanPropose() && !partition_.admission().disk_full())
+    LogReaders(state(), partition_.entry()).DropAbandoned();
   retention_.Tick(monotonic_ms, snapshots_.sending_to());
   recovery_.Tick(checkpoints_.concluding());
   checkpoints_.Tick();

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/clock.h"
+#include "server/partition/execution/log_readers.h"
 
 namespace server {
 namespace {
@@ -32,6 +33,7 @@ RaftDriver::RaftDriver(HostStatus& status, Partition& partition, CheckpointSaver
 void RaftDriver::Start(const raft::Replica::Restored& restored, raft::Transport& transport,
                        raft::LogStorage& log) {
   state_.Start(restored, transport, log, *this);
+  ObserveLastStamp(state_);
   gates_.OnCommitted(state_.core().commit());
   entry_.FollowLog();
 }

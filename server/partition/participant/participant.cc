@@ -7,6 +7,7 @@
 
 #include "resp/memory_errors.h"
 #include "server/partition/execution/borrowed_arguments.h"
+#include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/participant/locked_access.h"
@@ -92,11 +93,11 @@ size_t ReserveLoads(Partition& partition, const LockHolder& holder, base::Reserv
   return grant == base::Grant::kLater ? bytes : 0;
 }
 
-// A move of slots and a stream for Redis replicas read whole effects from the entries.
+// A move of slots, a stream for Redis replicas and a log's readers need whole effects.
 bool IsWorthBorrowing(Partition& partition, const Work& work) {
   CommandServices& services = partition.services();
   return work.bytes() >= ArgumentBorrower::kBytesMin && partition.entry().listener() == nullptr &&
-         services.FindRedisReplicas() == RedisReplicas::kNone;
+         services.FindRedisReplicas() == RedisReplicas::kNone && !HasReaders(partition.keyspace());
 }
 
 }  // namespace
@@ -279,6 +280,7 @@ StepReply Participant::Commit(const StepRequest& request) {
     refusal.error = std::move(error);
     return refusal;
   }
+  LogReaders(partition_.state(), partition_.entry()).MarkWork(request.id);
   StepReply reply = RunAndRelease(*holder, request.work);
   KeepOutcome(request.id, request.prepared, reply);
   return reply;
@@ -295,6 +297,7 @@ StepReply Participant::Finish(const StepRequest& request) {
   std::vector<uint32_t> outlasted = request.prepared;
   if (!holder->awaited.empty()) outlasted.clear();
   for (const WritingPartition& each : holder->awaited) outlasted.push_back(each.partition);
+  LogReaders(partition_.state(), partition_.entry()).MarkWork(id);
   StepReply reply = RunAndRelease(*holder, holder->work, std::move(loads));
   reply.ticket = ticket;  // It proves that the work has run; a repetition cannot tell.
   const bool keeps = !reply.replies.empty() || !outlasted.empty();

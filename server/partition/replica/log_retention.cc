@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "server/partition/execution/log_readers.h"
+
 namespace server {
 namespace {
 
@@ -137,9 +139,9 @@ raft::Index LogRetention::ReleasableUpTo() const {
 
 void LogRetention::ReleaseLog() {
   if (log_ == nullptr) return;
-  // Keep a tail for followers and Redis replicas that are slightly behind.
+  // Keep a tail for followers, Redis replicas and readers that are slightly behind.
   raft::Index index = ReleasableUpTo();
-  if (!membership_.alone() || partition_.feed().active()) {
+  if (!membership_.alone() || partition_.feed().active() || HasReaders(state_.keyspace())) {
     const raft::Index tail = log_->IndexBefore(state_.id(), index, kept_log_bytes_);
     index -= std::min(index - tail, entries_max());
   }
@@ -175,7 +177,25 @@ void LogRetention::HoldLogFor(raft::NodeId follower, raft::Index index) {
   log_holds_.Begin(follower, index, state_.monotonic_ms());
 }
 
+// The address of each entry takes memory, so their number is bounded as well as their size.
 std::optional<raft::Index> LogRetention::Held() const {
+  constexpr uint64_t kReaderEntriesFactor = 4;
+  std::optional<raft::Index> lowest = HeldForMembers();
+  if (log_ == nullptr) return lowest;
+  for (const LogReader& reader : ReadersOf(state_.keyspace())) {
+    // The record is outdated until the replica has applied its log.
+    const bool has_gap = reader.index < log_->FirstIndex(state_.id()) &&
+                         state_.executed() == state_.core().last().index;
+    if (has_gap && !reader.IsActive(state_.wall_ms())) continue;
+    const raft::Index index = reader.index - 1;
+    if (state_.core().last().index <= index + kReaderEntriesFactor * entries_max() &&
+        MayHoldLog(index))
+      lowest = std::min(lowest.value_or(index), index);
+  }
+  return lowest;
+}
+
+std::optional<raft::Index> LogRetention::HeldForMembers() const {
   const std::optional<raft::Index> lowest = log_holds_.lowest();
   // A follower learns of the other members only with the next entry. An idle partition must not pin
   // the shard's log for that.
@@ -266,7 +286,7 @@ void LogRetention::TrimWindow() {
 void LogRetention::Tick(uint64_t monotonic_ms, raft::NodeId sending) {
   constexpr uint64_t kEveryMs = 1000;
   constexpr uint64_t kAbsenceMsMax = 900'000;
-  if ((log_holds_.empty() && !everywhere_.is_held && spool_.empty()) ||
+  if ((log_holds_.empty() && !everywhere_.is_held && spool_.empty() && held_log_bytes_ == 0) ||
       monotonic_ms - holds_watched_ms_ < kEveryMs)
     return;
   holds_watched_ms_ = monotonic_ms;

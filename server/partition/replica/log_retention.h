@@ -1,4 +1,5 @@
-// Decides how much of its log a partition keeps for its followers, on disk and in memory.
+// Decides how much of its log a partition keeps for its followers and readers, on disk and in
+// memory.
 #pragma once
 
 #include <algorithm>
@@ -128,6 +129,7 @@ class LogRetention {
 
  private:
   std::optional<raft::Index> Held() const;
+  std::optional<raft::Index> HeldForMembers() const;
   bool HasRoomFor(uint64_t bytes) const;
   void FollowMembers();
   std::optional<raft::Index> Spool();

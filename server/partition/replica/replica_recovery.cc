@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "server/partition/execution/log_readers.h"
+
 namespace server {
 
 ReplicaRecovery::ReplicaRecovery(HostStatus& status, Partition& partition,
@@ -156,6 +158,7 @@ void ReplicaRecovery::EndReplay() {
     return eviction.End();
   }
   state_.keyspace().set_master_position({});  // Its stream would continue on keys that are gone.
+  ForgetReadersUnlogged(state_.keyspace());
   if (!saver_->running()) snapshots_.WantCheckpoint();
 }
 

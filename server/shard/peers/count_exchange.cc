@@ -138,6 +138,7 @@ void CountExchange::Audit(NestedAudit audit) {
     AuditEntry entry = commands::AuditEntryOf(shard.state(), session, *audit.command, args);
     entry.database = static_cast<uint64_t>(audit.database);
     entry.outcome = AuditOutcomeOf(audit.error);
+    entry.moment = audit.moment;
     shard.state().counters.audit.Add(std::move(entry));
   });
 }

@@ -187,6 +187,10 @@ void ReplicaDispatch::OnNested(const Command& command, uint64_t ticks, std::stri
 
 void ReplicaDispatch::OnAudited(const NestedAudit& audit) { shard_.counts().OnAudited(audit); }
 
+base::Stamp ReplicaDispatch::Moment() {
+  return loop_.state().counters.clock.Now(loop_.state().time.wall_ms);
+}
+
 std::string ReplicaDispatch::MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const {
   return loop_.state().MovedError(slot, leader, encrypted);
 }

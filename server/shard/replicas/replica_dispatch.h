@@ -48,6 +48,7 @@ class ReplicaDispatch final : public Replicas::Owner {
   void OnLookups(uint64_t hits, uint64_t misses) override;
   void OnNested(const Command& command, uint64_t ticks, std::string_view error) override;
   void OnAudited(const NestedAudit& audit) override;
+  base::Stamp Moment() override;
   std::string MovedError(uint16_t slot, raft::NodeId leader, bool encrypted) const override;
   bool TakeElsewhere(PartitionHost& host, raft::NodeId leader, Deferred& command) override;
 

@@ -40,6 +40,7 @@ class SplitPlan final : public Plan {
   Next OnLocked(ByPartition<StepReply> granted) override {
     lack_error_ = RefusalOfReplies(env_.workspace.memory, ProbedReplyBytes(granted));
     if (!lack_error_.empty()) return {.error = lack_error_};
+    moment_ = env_.services.Moment();
     return {.work = work_, .reply_bytes = ReplyBytesByPartition(granted)};
   }
 
@@ -89,8 +90,10 @@ class SplitPlan final : public Plan {
   void OnRan(const PartitionCall::Step& step, std::string_view error) {
     env_.services.OnNested(*step.command, /*ticks=*/0, error);
     if (!IsAudited(*step.command)) return;
-    env_.services.OnAudited(
-        NestedAudit::Of(*step.command, step.views(), step.database, call_.caller, error));
+    NestedAudit audit =
+        NestedAudit::Of(*step.command, step.views(), step.database, call_.caller, error);
+    audit.moment = moment_;
+    env_.services.OnAudited(audit);
   }
 
   bool SplitStep(SplitCommand& split) {
@@ -150,6 +153,7 @@ class SplitPlan final : public Plan {
 
   const PartitionCall& call_;
   const CoordinatorEnvironment& env_;
+  base::Stamp moment_ = 0;  // Before the work.
   const bool writes_ = call_.may_write();
   std::string lack_error_;
   uint64_t random_ = env_.time.monotonic_ms;

@@ -94,8 +94,12 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
   const uint64_t began = ReadTicks();
   RunCommand({command, args, database, reply});
   ran_.Add(command, ReadTicks() - began, reply.FailureAt(begin));
-  if (IsAudited(command))
-    ran_.Add(NestedAudit::Of(command, args, database, call_->caller, reply.FailureAt(begin)));
+  if (IsAudited(command)) {
+    NestedAudit audit =
+        NestedAudit::Of(command, args, database, call_->caller, reply.FailureAt(begin));
+    audit.moment = env_.services.Moment();
+    ran_.Add(std::move(audit));
+  }
   if (!reply.FailureAt(begin).empty()) ++nested_errors_;
 }
 

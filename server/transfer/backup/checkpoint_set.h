@@ -19,6 +19,10 @@ struct CheckpointSet {
   discovery::PartitionMap map;
   std::vector<uint32_t> partitions = {};
   RdbWorker::ReadersPtr readers = nullptr;  // In the same order. They have no foreign keys.
+  // Of a ClusterSnapshot: the clock before it has locked the partitions, and before it has released
+  // them.
+  base::Stamp locked_at = 0;
+  base::Stamp released_at = 0;
 };
 
 // Returns the partitions that the file needs under this node's present map, or an error.

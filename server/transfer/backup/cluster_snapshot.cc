@@ -41,6 +41,7 @@ void ClusterSnapshot::Prepare() {
 // all are held, the partitions therefore show one moment, and no half transaction.
 void ClusterSnapshot::Lock() {
   assert(tickets_.empty());  // A snapshot locks once.
+  set_.locked_at = home_.state().counters.clock.last();
   SendSteps(StepRequest::Kind::kLock, &ClusterSnapshot::Cut);
   home_.loop().After(options_.lock_ttl_ms, lifetime_.Guard([this] {
     if (!tickets_.empty()) Fail("a leader was too slow to lock its partitions");
@@ -51,6 +52,7 @@ void ClusterSnapshot::Cut() { AskLeaders(ExportRequest::Kind::kCut, &ClusterSnap
 
 // The read step proves that no other leader has accepted writes meanwhile.
 void ClusterSnapshot::Unlock() {
+  set_.released_at = home_.state().counters.clock.last();
   SendSteps(StepRequest::Kind::kRead, &ClusterSnapshot::Open);
   tickets_.clear();
 }

@@ -90,14 +90,23 @@ void FullSync::OnOpened(const std::expected<CheckpointSet, std::string>& set) {
     if (!cut) return RetryOrFail("this node is catching up with its leader");
     result_.cut = std::move(*cut);
   }
-  Export(set->readers);
+  Export(set->readers, options_.wants_base ? std::optional(MarkOf(*set)) : std::nullopt);
+}
+
+BaseMark FullSync::MarkOf(const CheckpointSet& set) const {
+  const base::Stamp now = worker_.loop().state().counters.clock.last();
+  BaseMark mark{set.locked_at, snapshot_ ? set.released_at : now};
+  for (size_t i = 0; i < set.partitions.size(); ++i)
+    mark.checkpoints.push_back({set.partitions[i], (*set.readers)[i]->info().snapshot.last.index});
+  return mark;
 }
 
 // The libraries may be newer than the cut. That is harmless, because the stream replaces them all
 // at each change.
-void FullSync::Export(const RdbWorker::ReadersPtr& readers) {
+void FullSync::Export(const RdbWorker::ReadersPtr& readers, std::optional<BaseMark> base) {
   ExportOptions options = worker_.CurrentExportOptions(/*for_replica=*/!options_.rdb_only);
   options.for_valkey = options_.valkey_9;
+  options.base = std::move(base);
   if (options_.wants_keys) options.slots = slots_;
   if (!options_.wants_functions) options.libraries.clear();
   if (!options_.wants_keys) options.definitions.clear();

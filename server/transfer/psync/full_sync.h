@@ -33,7 +33,7 @@ class FullSync {
 
   bool Suits(const ReplicaOptions& options) const {
     return options.wants_keys == options_.wants_keys && options.rdb_only == options_.rdb_only &&
-           options.valkey_9 == options_.valkey_9 &&
+           options.valkey_9 == options_.valkey_9 && options.wants_base == options_.wants_base &&
            options.takes_incomplete == options_.takes_incomplete &&
            options.wants_functions == options_.wants_functions;
   }
@@ -44,7 +44,8 @@ class FullSync {
   void OpenOwnCheckpoints();
   void AskLeaders();
   void OnOpened(const std::expected<CheckpointSet, std::string>& set);
-  void Export(const RdbWorker::ReadersPtr& readers);
+  BaseMark MarkOf(const CheckpointSet& set) const;
+  void Export(const RdbWorker::ReadersPtr& readers, std::optional<BaseMark> base = {});
   void OnExported(uint64_t size);
   void RetryOrFail(const std::string& error);
   void Fail(const std::string& error) { std::exchange(done_, nullptr)(std::unexpected(error)); }

@@ -29,7 +29,8 @@ storage::Result<std::optional<storage::CheckpointRow>> OwnRows::Next() {
     storage::Result<std::optional<storage::CheckpointRow>> next = checkpoint_->Next();
     if (!next || foreign_.empty()) return next;
     const std::optional<storage::CheckpointRow>& row = *next;
-    if (!row || !foreign_.ContainsKey(row->key)) return next;
+    if (!row || row->database == storage::kLedgerDatabase || !foreign_.ContainsKey(row->key))
+      return next;
   }
 }
 

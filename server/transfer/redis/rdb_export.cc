@@ -13,18 +13,20 @@
 #include <thread>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/task_threads.h"
 #include "server/call/replies.h"
 #include "server/platform/config/version.h"
 #include "server/transfer/redis/load_errors.h"
 #include "server/transfer/redis/rdb_format.h"
 #include "server/transfer/redis/rdb_keys.h"
+#include "server/transfer/redis/rdb_output.h"
 #include "server/transfer/redis/transcoding/transcoder.h"
 #include "storage/keyspace/frozen_value.h"
 #include "storage/keyspace/keyspace_state.h"
+#include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/keyspace/value_codec.h"
-#include "storage/rdb/crc64.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/reader.h"
 #include "storage/rdb/writer.h"
@@ -41,70 +43,6 @@ bool AwaitExportMemory(base::BudgetRef memory, const storage::rdb::Output& out, 
     std::this_thread::sleep_for(kPause);
   }
   return false;
-}
-
-// Writes a file through a buffer, and ends it with the CRC-64 of its contents.
-class RdbOutput final : public storage::rdb::Output {
- public:
-  RdbOutput(std::string& bytes, storage::rdb::Compression method, storage::File& file,
-            const ExportProgress& progress)
-      : Output(bytes, method), file_(file), progress_(progress) {}
-
-  void Drain() override {
-    yield_.OnOutput(size());
-    if (buffer().size() >= kBufferBytes) Flush();
-  }
-  uint64_t size() const override { return written_ + Output::size(); }
-  void FillIn(uint64_t offset, std::string_view bytes) override;
-  bool ok() const override { return status_ && !progress_.cancelled; }
-  storage::Error error() const {  // Requires !ok().
-    if (!status_) return status_.error();
-    return {storage::Code::kIo, "writing the RDB file was cancelled"};
-  }
-  storage::Status Finish();
-
- private:
-  static constexpr size_t kBufferBytes = 256 << 10;
-  // Even a file that need not last is synced in steps. Otherwise the kernel writes gigabytes at
-  // once, and the log's syncs wait for them.
-  static constexpr size_t kSyncBytes = 2 << 20;
-
-  void Flush();
-
-  storage::File& file_;
-  const ExportProgress& progress_;
-  storage::Status status_;
-  uint64_t written_ = 0;
-  uint64_t checksum_ = 0;  // Covers the written bytes.
-  RegularYield yield_;
-};
-
-void RdbOutput::Flush() {
-  checksum_ = storage::rdb::Crc64(buffer(), checksum_);
-  for (std::string_view rest = buffer(); !rest.empty();) {
-    const std::string_view piece = rest.substr(0, kSyncBytes - written_ % kSyncBytes);
-    if (status_) status_ = file_.WriteAt(written_, piece);
-    written_ += piece.size();
-    rest.remove_prefix(piece.size());
-    if (status_ && written_ % kSyncBytes == 0) status_ = file_.SyncData();
-  }
-  buffer().clear();
-}
-
-// The CRC is linear: it changes by the CRC of a file that has these bytes and otherwise zeros.
-void RdbOutput::FillIn(uint64_t offset, std::string_view bytes) {
-  if (offset >= written_) return Output::FillIn(offset - written_, bytes);
-  assert(offset + bytes.size() <= written_);
-  checksum_ ^=
-      storage::rdb::Crc64OfZeros(written_ - offset - bytes.size(), storage::rdb::Crc64(bytes));
-  if (status_) status_ = file_.WriteAt(offset, bytes);
-}
-
-storage::Status RdbOutput::Finish() {
-  Flush();
-  storage::rdb::AppendFixed(buffer(), checksum_);
-  Flush();
-  return status_ ? file_.SyncData() : status_;
 }
 
 constexpr std::string_view kOwnAuxField = "loomcache-ver";
@@ -138,14 +76,13 @@ class RdbExport {
     while (jobs_.size() < jobs) jobs_.emplace_back(options);
     out_.append(kRdbHeaderBytes, '\0');
     AppendAuxFields(options);
-    for (const std::vector<std::string>& command : options.definitions) AppendDefinition(command);
-    for (const auto& [name, code] : options.libraries) {
-      storage::rdb::AppendFixed(out_, RdbOpcode::kFunction);
-      storage::rdb::AppendString(out_, code, CompressionOf(options));
-    }
+    for (const std::vector<std::string>& command : options.definitions)
+      AppendRdbDefinition(out_, command);
+    for (const auto& [name, code] : options.libraries)
+      AppendRdbLibrary(out_, code, CompressionOf(options));
   }
 
-  storage::Status Add(storage::CheckpointReader& checkpoint) {
+  storage::Status Add(storage::CheckpointReader& checkpoint, size_t number) {
     hash_seed_ = checkpoint.info().hash_seed;
     while (output_.ok()) {
       const auto next = checkpoint.Next();
@@ -155,7 +92,10 @@ class RdbExport {
         return std::unexpected(
             storage::Error{storage::Code::kCorrupt, "checkpoint value: cut off"});
       if (!row) return FinishJobs();
-      if (row->database == storage::kLedgerDatabase) continue;
+      if (row->database == storage::kLedgerDatabase) {
+        AddStaged(*row, number);
+        continue;
+      }
       if (row->is_whole() && storage::IsReference(row->value)) {
         ++progress_.missing_keys;
         continue;
@@ -173,11 +113,8 @@ class RdbExport {
     storage::rdb::AppendString(out_, kRdbAuxMissing, storage::rdb::Compression::kNone);
     storage::rdb::AppendLength(out_, kRdbMissingDigits);
     out_.append(kRdbMissingDigits - missing.size(), '0').append(missing);
-    storage::rdb::AppendFixed(out_, RdbOpcode::kEnd);
     for (const auto& [index, hint] : hints_) output_.FillIn(hint.offset, hint.Encode());
-    const char* const magic = version_ < storage::rdb::kFirstOfValkey ? "REDIS00" : "VALKEY0";
-    output_.FillIn(0, magic + std::to_string(version_));
-    return output_.Finish();
+    return output_.Finish(version_);
   }
 
   uint64_t size() const { return output_.size(); }
@@ -298,11 +235,12 @@ class RdbExport {
          .on_head = std::move(on_head)});
   }
 
-  void AppendDefinition(const std::vector<std::string>& command) {
-    std::string strings;
-    for (const std::string& word : command)
-      storage::rdb::AppendString(strings, word, storage::rdb::Compression::kNone);
-    AppendRdbAux(out_, kRdbAuxDefinition, strings);
+  void AddStaged(const storage::CheckpointRow& row, size_t number) {
+    if (!options_.base || !storage::StagedValue::OwnsKey(row.key)) return;
+    const uint32_t partition = options_.base->checkpoints.at(number).partition;
+    AppendRdbAux(out_, kRdbAuxStaged,
+                 base::EncodeFields(StagedRow{partition, row.key, row.value, row.continues}));
+    output_.Drain();
   }
 
   void AppendAuxFields(const ExportOptions& options) {
@@ -312,6 +250,7 @@ class RdbExport {
     AppendRdbAux(out_, kOwnAuxField, kVersion);
     if (options.slots != discovery::SlotSet::All())
       AppendRdbAux(out_, kRdbAuxSlots, options.slots.ToString());
+    if (options.base) AppendRdbAux(out_, kRdbAuxBase, base::EncodeFields(*options.base));
     if (!options.position) return;
     AppendRdbAux(out_, "repl-stream-db", std::to_string(options.position->database));
     AppendRdbAux(out_, "repl-id", options.position->id);
@@ -353,10 +292,10 @@ storage::Result<uint64_t> ExportRdb(CheckpointReaders checkpoints, const ExportO
                                     storage::File& file, ExportProgress& progress) {
   progress.missing_keys = 0;
   RdbExport rdb(options, file, progress);
-  for (std::unique_ptr<storage::CheckpointReader>& checkpoint : checkpoints) {
-    const storage::Status status = rdb.Add(*checkpoint);
+  for (size_t number = 0; number < checkpoints.size(); ++number) {
+    const storage::Status status = rdb.Add(*checkpoints[number], number);
     if (!status) return std::unexpected(status.error());
-    checkpoint.reset();  // Frees its read buffers.
+    checkpoints[number].reset();  // Frees its read buffers.
   }
   if (const storage::Status status = rdb.Finish(); !status) return std::unexpected(status.error());
   return rdb.size();

@@ -15,6 +15,7 @@
 #include "base/memory_budget.h"
 #include "discovery/partition_map.h"
 #include "server/call/family.h"
+#include "server/transfer/redis/base_mark.h"
 #include "server/transfer/redis/library_codes.h"
 #include "server/transfer/redis/master_position.h"
 #include "storage/checkpoint/checkpoint_store.h"
@@ -35,6 +36,7 @@ struct ExportOptions {
   LibraryCodes libraries = {};
   DefiningCommands definitions = {};
   std::optional<MasterPosition> position = {};
+  std::optional<BaseMark> base = {};                     // It lists the checkpoints in their order.
   discovery::SlotSet slots = discovery::SlotSet::All();  // Those of the checkpoints.
   int64_t now_s = 0;
   bool for_valkey = false;  // It matters only for deadlines of fields and producers of streams.

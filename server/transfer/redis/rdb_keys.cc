@@ -21,6 +21,31 @@ void AppendRdbAux(std::string& out, std::string_view name, std::string_view valu
   storage::rdb::AppendString(out, value, storage::rdb::Compression::kNone);
 }
 
+void AppendRdbDefinition(std::string& out, const std::vector<std::string>& command) {
+  std::string strings;
+  for (const std::string& word : command)
+    storage::rdb::AppendString(strings, word, storage::rdb::Compression::kNone);
+  AppendRdbAux(out, kRdbAuxDefinition, strings);
+}
+
+void AppendRdbLibrary(std::string& out, std::string_view code, storage::rdb::Compression method) {
+  storage::rdb::AppendFixed(out, RdbOpcode::kFunction);
+  storage::rdb::AppendString(out, code, method);
+}
+
+void AppendRdbHead(std::string& out, storage::Tags tags, int64_t expire_at_ms) {
+  if (!tags.empty()) {
+    std::string strings;
+    tags.ForEach([&strings](std::string_view tag) {
+      storage::rdb::AppendString(strings, tag, storage::rdb::Compression::kNone);
+    });
+    AppendRdbAux(out, kRdbAuxTags, strings);
+  }
+  if (expire_at_ms == storage::kNoExpiry) return;
+  storage::rdb::AppendFixed(out, RdbOpcode::kDeadlineMs);
+  storage::rdb::AppendFixed(out, expire_at_ms);
+}
+
 void RegularYield::OnOutput(uint64_t total_bytes) {
   constexpr uint64_t kYieldBytes = 8 << 10;
   if (total_bytes / kYieldBytes == yielded_at_ / kYieldBytes) return;
@@ -51,18 +76,8 @@ storage::Status RdbKeyEncoder::AppendRows(const storage::RowBatch& rows, uint64_
 
 void RdbKeyEncoder::BeginKey(const storage::Item& item) {
   ++counts_.keys;
-  if (item.has_note()) {
-    std::string tags;
-    item.note().tags.ForEach([&tags](std::string_view tag) {
-      storage::rdb::AppendString(tags, tag, storage::rdb::Compression::kNone);
-    });
-    if (!tags.empty()) AppendRdbAux(out_, kRdbAuxTags, tags);
-  }
-  if (item.expires()) {
-    ++counts_.expiring;
-    storage::rdb::AppendFixed(out_, RdbOpcode::kDeadlineMs);
-    storage::rdb::AppendFixed(out_, item.expire_at_ms());
-  }
+  if (item.expires()) ++counts_.expiring;
+  AppendRdbHead(out_, item.has_note() ? item.note().tags : storage::Tags(), item.expire_at_ms());
 }
 
 void RdbKeyEncoder::AppendKey(const storage::Item& item) {

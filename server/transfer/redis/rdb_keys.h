@@ -6,16 +6,22 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "server/transfer/redis/rdb_export.h"
 #include "storage/checkpoint/row_batch.h"
 #include "storage/keyspace/item.h"
+#include "storage/keyspace/note.h"
 #include "storage/rdb/format.h"
 #include "storage/rdb/writer.h"
 
 namespace server {
 
 void AppendRdbAux(std::string& out, std::string_view name, std::string_view value);
+void AppendRdbDefinition(std::string& out, const std::vector<std::string>& command);
+void AppendRdbLibrary(std::string& out, std::string_view code, storage::rdb::Compression method);
+// The records that precede a key, if it has tags or a deadline.
+void AppendRdbHead(std::string& out, storage::Tags tags, int64_t expire_at_ms);
 
 // The scheduler may queue an event loop behind an export's thread for a whole time slice of some
 // milliseconds, whatever their priorities. So that thread yields regularly.
@@ -40,12 +46,12 @@ class RdbKeyEncoder {
 
   // Each row must be whole. An error names the key.
   storage::Status AppendRows(const storage::RowBatch& rows, uint64_t hash_seed);
+  void AppendKey(const storage::Item& item);
   // Writes only the records that precede the key.
   void BeginKey(const storage::Item& item);
   Counts TakeCounts() { return std::exchange(counts_, {}); }
 
  private:
-  void AppendKey(const storage::Item& item);
   void AppendStreamWithProducers(const storage::Item& item);
   void AppendValue(const storage::Item& item);
 

@@ -57,6 +57,13 @@ void OverviewMetrics(const overview::Gauges& gauges, Exposition& out) {
     }
     out.Sample(idle_ms / 1000, {{"task", overview::kTaskWords[kind]}});
   }
+  if (!gauges.continuous_backups.empty()) {
+    const auto oldest =
+        std::ranges::min(gauges.continuous_backups, {}, &overview::ContinuousBackup::until_ms);
+    out.Gauge("continuous_backup_timestamp_seconds",
+              "Unix time up to which every continuous backup can restore.",
+              static_cast<double>(oldest.until_ms) / 1e3);
+  }
   const std::optional<overview::Backup>& backup = gauges.backup;
   if (!backup) return;
   out.Gauge("last_backup_timestamp_seconds", "Unix time of the last recorded backup.",

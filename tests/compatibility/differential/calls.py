@@ -10,7 +10,7 @@ from words import Key, Words
 
 DATA_GROUPS = {"string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "geo", "stream", "generic"}
 # Excluded here: these contact other servers, wait for replicas, or iterate over everything (data.py tests scans).
-ELSEWHERE = {"migrate", "wait", "waitaof", "pfselftest", "pfdebug", *SCANS}
+ELSEWHERE = {"migrate", "wait", "waitaof", "pfselftest", "pfdebug", "keyspace|delete", "keyspace|expire", *SCANS}
 # Calls that create data. Without enough of them, most other calls would find nothing.
 BUILDERS = """
 set <k> <v>

@@ -46,6 +46,7 @@ DEPENDENCIES = {
     "server/info": "server/shard",
     "server/web": "server/info server/http/console",
     "server/transfer/redis": "server/families",
+    "server/transfer/changes": "server/transfer/redis",
     "server/transfer": "server/shard server/transfer/redis",
     "server/node": "server/web server/transfer",
     "server": "server/node",

@@ -58,7 +58,6 @@ function hitTile(samples, intervalMs) {
 function tiles({cluster, nodes, findings, 'time-ms': now}, hits) {
   const isPartial = findings.some((finding) => finding.code === 'no-leader');
   const versions = [...new Set(nodes.flatMap((node) => node.version ? [readable(node.version)] : []))];
-  const backup = cluster['last-backup'];
   const copies = cluster['replication-factor'];
   return h('div', 'tiles',
       tile('Nodes up', `${nodes.filter((node) => node.health === 'up').length} of ${nodes.length}`,
@@ -67,8 +66,14 @@ function tiles({cluster, nodes, findings, 'time-ms': now}, hits) {
       tile('Keys', format.count(cluster.keys),
           isPartial ? 'as far as known without a leader' : `${format.size(cluster['data-bytes'])} ${cluster.mode === 'single' ? 'of data' : 'in one copy'}`),
       fullnessTile(nodes), hits,
-      tile('Last backup', backup ? `${format.seconds((now - backup['time-ms']) / 1000)} ago` : 'None',
-          backup ? format.size(backup.bytes) : 'none is recorded'));
+      backupTile(cluster, now));
+}
+
+/** @param {Status['cluster']} cluster @param {number} now */
+function backupTile({'last-backup': backup, 'continuous-backups': continuous}, now) {
+  const ago = (/** @type {number} */ time) => `${format.seconds(Math.max(now - time, 0) / 1000)} ago`;
+  if (continuous.length > 0) return tile('Last backup', ago(Math.max(...continuous.map((each) => each['until-ms']))), 'continuous');
+  return backup ? tile('Last backup', ago(backup['time-ms']), format.size(backup.bytes)) : tile('Last backup', 'None', 'none is recorded');
 }
 
 /** @param {number} min @param {number} max @returns {import('./charts.js').Axis} */

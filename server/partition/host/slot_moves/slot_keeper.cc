@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "server/partition/execution/log_readers.h"
 #include "storage/disk/failpoint.h"
 
 namespace server {
@@ -14,7 +15,7 @@ bool SlotKeeper::idle() const {
 
 bool SlotKeeper::vacant() const {
   return idle() && state().serving() && state().map().SlotsOf(state().id()).empty() &&
-         env_.deferred.participant().idle() &&
+         env_.deferred.participant().idle() && !HasActiveReader(state()) &&
          env_.partition.commit() >= env_.partition.entry().last_write();
 }
 

@@ -6,6 +6,8 @@
 #include <tuple>
 #include <vector>
 
+#include "base/field_codec.h"
+#include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/slot_record.h"
 #include "server/partition/execution/transaction_messages.h"
 
@@ -20,9 +22,16 @@ struct SlotChunk {
   bool is_last = false;   // The source is locked, and has no further change.
   std::vector<KeyChange> changes = {};
   std::vector<WatchToken> watches = {};  // With `is_last`: those that the target continues.
+  std::vector<LogReader> readers = {};   // Likewise.
   static auto Fields(auto& self) {
     return std::tie(self.move, self.attempt, self.number, self.replaces, self.is_last, self.changes,
-                    self.watches);
+                    self.watches, base::kMayEnd, self.readers);
+  }
+  // Release 0.4.0 would refuse even an empty list of readers.
+  std::string Encode() const {
+    std::string bytes = base::EncodeFields(*this);
+    if (readers.empty()) bytes.resize(bytes.size() - sizeof(base::FixedWidth::Size));
+    return bytes;
   }
 };
 

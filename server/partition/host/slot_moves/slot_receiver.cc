@@ -108,6 +108,7 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
   // Even without changes, this ends the watches of an earlier last chunk on every replica.
   if (!loaded || !partition.slots().Log(edit)) record.arriving = 0;
   if (chunk.is_last) partition.watches().Adopt(record.foreign_keys(), chunk.watches);
+  LogReaders(partition.state(), partition.entry()).Adopt(chunk.readers);
   record.chunks = chunk.number;
   record.complete = chunk.is_last;
   record.tallies = ForeignTalliesOf(partition.keyspace());

@@ -84,9 +84,11 @@ void SlotSender::Continue() {
     if (copier_.reads_huge_value() && std::exchange(ticket_, 0) != 0) Unlock();
   }
   is_last_ = chunk.is_last = ticket_ != 0 && copier_.backlog() == 0;
-  if (is_last_) chunk.watches = env_.partition.watches().ListUnchanged(leaving_);
-  unsent_ = std::make_shared<const PartitionCall>(
-      PeerCallOf(commands::kSlotChunk, base::EncodeFields(chunk)));
+  if (is_last_) {
+    chunk.watches = env_.partition.watches().ListUnchanged(leaving_);
+    chunk.readers = ReadersOf(env_.partition.keyspace());
+  }
+  unsent_ = std::make_shared<const PartitionCall>(PeerCallOf(commands::kSlotChunk, chunk.Encode()));
   SendChunk();
 }
 
@@ -125,8 +127,8 @@ void SlotSender::SendChunk() {
     assert(chunk);
     copier_.AddFlushes(chunk->changes);
     if (copier_.broken()) return;
-    unsent_ = std::make_shared<const PartitionCall>(
-        PeerCallOf(commands::kSlotChunk, base::EncodeFields(*chunk)));
+    unsent_ =
+        std::make_shared<const PartitionCall>(PeerCallOf(commands::kSlotChunk, chunk->Encode()));
   }
   Deferred command;
   command.command = &commands::kSlotChunk;
@@ -230,6 +232,7 @@ void SlotSender::Unlock() {
 // This entry decides the move. The partition then admits nothing until its node has the new map.
 void SlotSender::Leave() {
   (void)storage::Failpoint("slots.leaving");
+  LogReaders(env_.partition.state(), env_.partition.entry()).MarkDeparture(move_);
   const SlotRecord& before = env_.partition.state().slot_record();
   env_.partition.slots().Log({SlotEdit::Kind::kLeave,
                               {.epoch = move_.epoch,
