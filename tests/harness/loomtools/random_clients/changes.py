@@ -78,7 +78,8 @@ class Changes(threading.Thread):
 
     def flush(self, port: int) -> None:
         with self.scene.wipes.one():
-            self.call(port, self.random.choice(("FLUSHALL", "FLUSHDB")), self.random.choice(("SYNC", "ASYNC")))
+            flush = (self.random.choice(("FLUSHALL", "FLUSHDB")), self.random.choice(("SYNC", "ASYNC")))
+            self.call(port, *self.random.choice((flush, flush, ("KEYSPACE", "DELETE", "0", "*"))))
 
     def swap(self, port: int) -> None:
         with self.scene.wipes.one():
