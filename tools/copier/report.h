@@ -14,7 +14,9 @@ namespace copier {
 
 // The end of a message about a copy that would miss changes, although a new one can succeed.
 inline constexpr char kBeginAnew[] =
-    ": begin anew, with --replace. Flush the new server first, or deleted keys stay";
+    ": begin anew, into an empty server or with --replace, which leaves deleted keys in place. "
+    "Keep the "
+    "new server's data until then: it may be the last copy";
 inline constexpr char kSlotsMoved[] = "slots of the old cluster have moved to other nodes";
 
 void Warn(std::string_view text);  // Any thread may call it.
