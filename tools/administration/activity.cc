@@ -10,6 +10,7 @@
 #include "tools/administration/frame/table.h"
 #include "tools/administration/frame/text.h"
 #include "tools/administration/session.h"
+#include "tools/backup/catalogue.h"
 
 namespace administration {
 namespace {
@@ -48,8 +49,9 @@ std::string AuditTable(Field trail) {
     std::string command = entry["command"].text();
     if (const uint64_t count = entry["count"].number(); count > 1)
       command += "  (" + Count(count) + " times, until " + UtcTime(entry["last-time-ms"]) + ")";
-    table.Add({UtcTime(entry["time-ms"]), TextOr(entry["user"], "(unknown)"), client,
-               TextOr(entry["node"], "-"), entry["db"].text(), entry["outcome"].text(), command});
+    table.Add({backup::MomentText(entry["moment-us"].number()), TextOr(entry["user"], "(unknown)"),
+               client, TextOr(entry["node"], "-"), entry["db"].text(), entry["outcome"].text(),
+               command});
   }
   return table.Text();
 }
@@ -84,7 +86,8 @@ constexpr Option kAuditOptions[] = {{"count", "N", "the newest N entries (defaul
 
 constexpr Subcommand kActivityCommands[] = {
     {"audit", "", 0, 0, "List destructive and administrative commands, and refused logins",
-     "The newest entry comes last.", kAuditOptions, ShowAudit},
+     "The newest entry comes last. restore --until with its time gives the state just before it.",
+     kAuditOptions, ShowAudit},
     {"users",
      "",
      0,

@@ -39,6 +39,10 @@ std::string Totals(Field status) {
   const uint64_t now_ms = status["time-ms"].number();
   const uint64_t backup_ms = std::min(cluster["last-backup"]["time-ms"].number(), now_ms);
   if (backup_ms != 0) text += ", last backup " + Duration(now_ms - backup_ms) + " ago";
+  for (const Field each : cluster["continuous-backups"].items()) {
+    text += ", continuous backup until " +
+            Duration(now_ms - std::min(each["until-ms"].number(), now_ms)) + " ago";
+  }
   return Printable(text) + "\n";
 }
 

@@ -50,7 +50,7 @@ std::string Archive::PathOf(std::string_view name) const {
 }
 
 Status Archive::MakeFolder() const {
-  if (IsRemote(folder_)) return {};  // rclone creates it with the first file.
+  if (IsRemote(folder_)) return Rclone({"mkdir", "--", folder_});
   const storage::Status made = storage::SystemDisk().MakeDirectory(folder_);
   return made ? Status() : Fail(made.error().what);
 }
@@ -83,15 +83,23 @@ Result<std::string> Archive::Fetch(const std::string& name, PendingFile& copy) c
   return copy.path();
 }
 
+Result<std::string> Archive::FetchAll(std::span<const std::string> names,
+                                      const std::string& scratch) const {
+  if (!IsRemote(folder_)) return folder_;
+  const Status status = RcloneOnFiles({"copy", "--transfers", "16", "--", folder_, scratch}, names);
+  if (!status) return std::unexpected(status.error());
+  return scratch;
+}
+
+Result<std::vector<std::string>> Archive::ListAll() const {
+  if (IsRemote(folder_)) return ListRemote();
+  auto listed = storage::SystemDisk().List(folder_);
+  if (!listed) return Fail(listed.error().what);
+  return std::move(*listed);
+}
+
 Result<std::vector<std::string>> Archive::List(std::string_view series) const {
-  Result<std::vector<std::string>> names;
-  if (IsRemote(folder_)) {
-    names = ListRemote();
-  } else if (auto listed = storage::SystemDisk().List(folder_)) {
-    names = std::move(*listed);
-  } else {
-    return Fail(listed.error().what);
-  }
+  Result<std::vector<std::string>> names = ListAll();
   if (!names) return names;
   std::erase_if(*names, [&](const std::string& name) { return !IsDatedName(series, name); });
   std::ranges::sort(*names);
@@ -99,7 +107,7 @@ Result<std::vector<std::string>> Archive::List(std::string_view series) const {
 }
 
 Result<std::vector<std::string>> Archive::ListRemote() const {
-  constexpr off_t kListingBytesMax = 64 << 20;
+  constexpr off_t kListingBytesMax = 256 << 20;
   PendingFile listing;
   Status status = listing.Create(ScratchFolder());
   if (status) status = Rclone({"lsf", "--files-only", "--", folder_}, -1, listing.descriptor());
@@ -118,6 +126,28 @@ Result<std::vector<std::string>> Archive::ListRemote() const {
 Status Archive::Remove(const std::string& name) const {
   if (IsRemote(folder_)) return Rclone({"deletefile", "--", PathOf(name)});
   return unlink(PathOf(name).c_str()) == 0 ? Status() : SystemFailure("delete", PathOf(name));
+}
+
+Status Archive::RemoveAll(std::span<const std::string> names) const {
+  if (IsRemote(folder_)) return RcloneOnFiles({"delete", "--", folder_}, names);
+  Status status;
+  for (size_t i = 0; i < names.size() && status; ++i) status = Remove(names[i]);
+  return status;
+}
+
+Status Archive::RcloneOnFiles(std::vector<std::string> arguments,
+                              std::span<const std::string> names) const {
+  if (names.empty()) return {};
+  std::string lines;
+  for (const std::string& name : names) lines += name + "\n";
+  PendingFile list;
+  Status status = list.Create(ScratchFolder());
+  if (status) status = list.Append(lines);
+  if (!status) return status;
+  if (lseek(list.descriptor(), 0, SEEK_SET) != 0)
+    return SystemFailure("read a file in", ScratchFolder());
+  arguments.insert(arguments.begin() + 1, {"--files-from-raw", "-"});
+  return Rclone(std::move(arguments), list.descriptor());
 }
 
 Status Archive::Rclone(std::vector<std::string> arguments, int input, int output) const {

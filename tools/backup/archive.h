@@ -2,6 +2,7 @@
 #pragma once
 
 #include <ctime>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,6 +28,7 @@ class Archive {
       : folder_(std::move(folder)), rclone_(std::move(rclone)) {}
 
   std::string PathOf(std::string_view name) const;
+  bool is_remote() const { return IsRemote(folder_); }
   Status MakeFolder() const;
 
   // Creates a file that Store can take.
@@ -35,13 +37,22 @@ class Archive {
   // Returns a local path to read. The file of a remote is copied into `copy`.
   Result<std::string> Fetch(const std::string& name, PendingFile& copy) const;
 
+  // Makes these files readable in one local folder, and returns that. Those of a remote are copied
+  // into `scratch`, several at once.
+  Result<std::string> FetchAll(std::span<const std::string> names,
+                               const std::string& scratch) const;
+
+  Result<std::vector<std::string>> ListAll() const;
   // The dated names of a series, oldest first.
   Result<std::vector<std::string>> List(std::string_view series) const;
   Status Remove(const std::string& name) const;
+  Status RemoveAll(std::span<const std::string> names) const;
 
  private:
   // Runs rclone without a shell. A descriptor of -1 stands for /dev/null.
   Status Rclone(std::vector<std::string> arguments, int input = -1, int output = -1) const;
+  Status RcloneOnFiles(std::vector<std::string> arguments,
+                       std::span<const std::string> names) const;
   Result<std::vector<std::string>> ListRemote() const;
 
   std::string folder_;

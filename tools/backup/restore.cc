@@ -352,7 +352,15 @@ Status Restore(administration::Context& context) {
     return Fail("--match excludes --overwrite and --check", administration::Failure::Kind::kUsage);
   const Result<Location> location = LocationOf(context.arguments, "latest");
   if (!location) return std::unexpected(location.error());
-  const Result<SourceFile> source = OpenSourceFile(*location, context.terminal);
+  if (context.arguments.Has("output")) {
+    for (const std::string option :
+         {"match", "overwrite", "check", "no-users", "no-settings", "no-indexes"}) {
+      if (context.arguments.Has(option))
+        return Fail("--output excludes --" + option, administration::Failure::Kind::kUsage);
+    }
+    return WriteOutputFile(*location, context);
+  }
+  const Result<SourceFile> source = OpenSourceFile(*location, context);
   if (!source) return std::unexpected(source.error());
   const bool only_checks = context.arguments.Has("check");
   Result<RestoreReport> report =

@@ -43,8 +43,6 @@ bool NeedsNoPassword(std::string_view line) {
   return std::ranges::count(words, "nopass") > 0 && std::ranges::count(words, "on") > 0;
 }
 
-}  // namespace
-
 client::Status ReadUsers(client::Connection& node, Fields& fields) {
   const auto users = node.Call({"ACL", "LIST"});
   if (!users) return std::unexpected(users.error());
@@ -66,6 +64,15 @@ client::Status ReadSettings(client::Connection& node, Fields& fields) {
     fields.emplace_back(kSettingField, std::string(setting.name) + " " + value.text);
   }
   return {};
+}
+
+}  // namespace
+
+client::Status ReadSetup(client::Connection& node, const administration::Arguments& arguments,
+                         Fields& fields) {
+  client::Status status;
+  if (!arguments.Has("no-users")) status = ReadUsers(node, fields);
+  return status && !arguments.Has("no-settings") ? ReadSettings(node, fields) : status;
 }
 
 SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/administration/frame/arguments.h"
 #include "tools/backup/rdb_relay.h"
 #include "tools/client/connection.h"
 
@@ -16,9 +17,11 @@ namespace backup {
 inline constexpr std::string_view kUserField = "loomcache-user";
 inline constexpr std::string_view kSettingField = "loomcache-setting";
 
-// These append to `fields`.
-client::Status ReadUsers(client::Connection& node, Fields& fields);
-client::Status ReadSettings(client::Connection& node, Fields& fields);
+// Appends those that the command line does not leave out.
+client::Status ReadSetup(client::Connection& node, const administration::Arguments& arguments,
+                         Fields& fields);
+inline constexpr std::string_view kSetupRights =
+    "+acl|list +overview, or use --no-users and --no-settings";
 
 // What a restore sends, and what it tells its user about the rest.
 struct SetupPlan {

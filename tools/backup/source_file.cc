@@ -8,12 +8,15 @@
 #include <ctime>
 #include <utility>
 
+#include "base/json.h"
 #include "base/parse_number.h"
 #include "storage/keyspace/tiering/value_reference.h"
 #include "storage/rdb/decode.h"
 #include "storage/rdb/payload.h"
+#include "tools/administration/frame/text.h"
 #include "tools/backup/batch_workers.h"
 #include "tools/backup/gain_estimate.h"
+#include "tools/backup/moment_file.h"
 #include "tools/backup/setup.h"
 #include "tools/copier/rdb_file.h"
 #include "tools/copier/staged_restore.h"
@@ -159,34 +162,115 @@ Status CheckContents(SourceFile& source, administration::Terminal& terminal) {
   }
   source.definitions = indexes.Commands();
   source.keys = summary->keys;
-  source.warnings = summary->warnings;
+  source.warnings.append_range(summary->warnings);
   indexes.AddWarnings(source.warnings);
   return {};
 }
 
+Result<std::optional<base::Stamp>> UntilOf(const administration::Arguments& arguments) {
+  const std::optional<std::string> text = arguments.Text("until");
+  if (!text) return std::nullopt;
+  if (const std::optional<base::Stamp> until = ParseMoment(*text)) return until;
+  return Fail("--until takes a time such as '2027-01-10 14:05:00', in UTC or with an offset",
+              administration::Failure::Kind::kUsage);
+}
+
+// Sets the source's title and warnings.
+Status WriteMoment(const Location& location, const Catalogue& catalogue,
+                   administration::Context& context, PendingFile& file, SourceFile& source) {
+  const Result<std::optional<base::Stamp>> until = UntilOf(context.arguments);
+  if (!until) return std::unexpected(until.error());
+  if (catalogue.empty()) {
+    return Fail("there is no continuous backup like " +
+                location.archive.PathOf(location.series + "-*.changes"));
+  }
+  if (context.arguments.Has("check") && !*until) {
+    const auto periods = VerifyPieces(location.archive, catalogue, context.terminal);
+    if (!periods) return std::unexpected(periods.error());
+    source.warnings.push_back(PeriodsText(*periods));
+  } else if (!*until && catalogue.Periods().size() > 1) {
+    // The newest period may be that of a cluster that has come back empty.
+    source.warnings.push_back("The backup has gaps. " + PeriodsText(catalogue.Periods()));
+  }
+  const Result<MomentFile> moment = WriteMomentFile(location.archive, catalogue, *until, file);
+  if (!moment) return std::unexpected(moment.error());
+  source.title = "the moment " + MomentText(moment->moment) + " UTC";
+  for (const std::string& fault : moment->warnings)
+    source.warnings.push_back(fault + ". An older base was used.");
+  return {};
+}
+
+// Returns the path to read. It chooses between the folder's dated files and its continuous backup.
+Result<std::string> FetchLatest(const Location& location, administration::Context& context,
+                                PendingFile& copy, SourceFile& source) {
+  const auto names = location.archive.ListAll();
+  if (!names) return std::unexpected(names.error());
+  std::string dated;
+  for (const std::string& name : *names) {
+    if (IsDatedName(location.series, name)) dated = std::max(dated, name);
+  }
+  const Catalogue catalogue(location.series, *names);
+  const std::vector<Period> periods = catalogue.Periods();
+  const auto newest_s =
+      static_cast<std::time_t>(periods.empty() ? 0 : periods.back().until / 1'000'000);
+  if (!context.arguments.Has("until") && dated > DatedName(location.series, newest_s)) {
+    source.title = location.archive.PathOf(dated);
+    return location.archive.Fetch(dated, copy);
+  }
+  if (!context.arguments.Has("until") && catalogue.empty())
+    return Fail("there is no backup like " + location.archive.PathOf(location.series + "-*.rdb"));
+  Status status = copy.Create(ScratchFolder());
+  if (status) status = WriteMoment(location, catalogue, context, copy, source);
+  if (!status) return std::unexpected(status.error());
+  return copy.path();
+}
+
 }  // namespace
 
-Result<SourceFile> OpenSourceFile(Location location, administration::Terminal& terminal) {
-  if (location.name.empty()) {
-    const auto names = location.archive.List(location.series);
-    if (!names) return std::unexpected(names.error());
-    if (names->empty())
-      return Fail("there is no backup like " + location.archive.PathOf(location.series + "-*.rdb"));
-    location.name = names->back();
-  }
-  const bool is_piped = location.name == "-";
+Result<SourceFile> OpenSourceFile(const Location& location, administration::Context& context) {
   PendingFile copy;  // The file stays readable after this is closed, because it is open again.
-  const Result<std::string> path =
-      is_piped ? CopyStandardInput(copy) : location.archive.Fetch(location.name, copy);
+  SourceFile source;
+  Result<std::string> path;
+  if (location.name.empty()) {
+    path = FetchLatest(location, context, copy, source);
+  } else if (location.name == "-") {
+    source.title = "standard input";
+    path = CopyStandardInput(copy);
+  } else {
+    source.title = location.archive.PathOf(location.name);
+    path = location.archive.Fetch(location.name, copy);
+  }
   if (!path) return std::unexpected(path.error());
   auto file = inspector::MakeReadOnlyDisk()->Open(*path);
   if (!file) return Fail("cannot read " + file.error().what);
-  SourceFile source;
-  source.title = is_piped ? "standard input" : location.archive.PathOf(location.name);
   source.file = std::move(*file);
-  if (const Status status = CheckContents(source, terminal); !status)
+  if (const Status status = CheckContents(source, context.terminal); !status)
     return std::unexpected(status.error());
   return source;
+}
+
+Status WriteOutputFile(const Location& location, administration::Context& context) {
+  const std::string path = context.arguments.Text("output").value_or("");
+  const auto [folder, name] = SplitPath(path);
+  if (name.empty() || IsLocalFolder(path))
+    return Fail("--output takes the name of a file", administration::Failure::Kind::kUsage);
+  const Archive target(folder, context.arguments.Text("rclone").value_or("rclone"));
+  const auto names = location.archive.ListAll();
+  if (!names) return std::unexpected(names.error());
+  PendingFile file;
+  SourceFile source;
+  Status status = target.Begin(file);
+  if (status)
+    status = WriteMoment(location, Catalogue(location.series, *names), context, file, source);
+  if (status) status = target.Store(file, name);
+  if (!status) return status;
+  context.terminal.Print("Wrote " + source.title + " to " + administration::Printable(path) +
+                         ".\n");
+  for (const std::string& note : source.warnings)
+    context.terminal.Print(administration::Printable(note) + "\n");
+  context.terminal.PrintJson(
+      {{"file", path}, {"source", source.title}, {"notes", source.warnings}});
+  return {};
 }
 
 }  // namespace backup

@@ -34,6 +34,8 @@ struct SourceFile {
 };
 
 // Refuses a file that is damaged, or that holds only a part of a cluster.
-Result<SourceFile> OpenSourceFile(Location location, administration::Terminal& terminal);
+Result<SourceFile> OpenSourceFile(const Location& location, administration::Context& context);
+// Writes the moment of a continuous backup to the path of --output, and says so.
+Status WriteOutputFile(const Location& location, administration::Context& context);
 
 }  // namespace backup

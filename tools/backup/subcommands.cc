@@ -15,6 +15,9 @@ constexpr administration::Option kNoSettingsOption = {"no-settings", "", "Leave 
 constexpr administration::Option kBackupOptions[] = {
     {"into", "FOLDER", "Instead of FILE: a file with a dated name in this folder or remote"},
     {"keep", "N", "With --into: afterwards delete all but the newest N backups"},
+    {"continuous", "", "With --into: keep running, and store every write"},
+    {"keep-for", "PERIOD", "With --continuous: how far back a restore can go; default 7d"},
+    {"interval", "SECONDS", "With --continuous: how often it stores the writes; default 10"},
     {"redis-indexes", "", "Also write the search indexes for a Redis that has search"},
     {"valkey", "", "Write a file that Valkey loads, with the deadlines of hash fields"},
     kNameOption,
@@ -23,7 +26,9 @@ constexpr administration::Option kBackupOptions[] = {
     kNoSettingsOption};
 
 constexpr administration::Option kRestoreOptions[] = {
-    {"latest", "FOLDER", "Instead of FILE: the newest dated backup in this folder or remote"},
+    {"latest", "FOLDER", "Instead of FILE: the newest backup in this folder or remote"},
+    {"until", "TIME", "With --latest: this moment of a continuous backup, in UTC"},
+    {"output", "FILE", "With --latest: only write the moment as an RDB file; needs no server"},
     {"overwrite", "", "First delete all keys, functions and indexes of the target"},
     {"match", "PATTERN", "Only replace the keys that match, and keep all other data"},
     {"check", "", "Only check the file; needs no server"},
@@ -65,7 +70,7 @@ Result<Location> LocationOf(const administration::Arguments& arguments,
     if (!IsSeriesName(series)) return Fail("--name takes letters, digits, -, _ and .", kUsage);
     return Location{Archive(folder, rclone), "", series};
   }
-  for (const std::string option : {"name", "keep"}) {
+  for (const std::string option : {"name", "keep", "until", "output"}) {
     if (arguments.Has(option)) return Fail("--" + option + " needs --" + folder_option, kUsage);
   }
   const std::string& path = arguments.operands[0];
