@@ -136,9 +136,11 @@ metrics:
 
 backup:
   enabled: false
+  # Stores every write, so that any moment can be restored. It replaces the schedule, and needs the profile `store`.
+  continuous: false
   schedule: "0 3 * * *"
   timeZone: Etc/UTC
-  # How many backups stay.
+  # How many backups stay; with `continuous`, how many days.
   keep: 7
   # The alerts fire when the last good backup is older.
   maxAgeHours: 26

@@ -47,7 +47,7 @@ loomcache-client: "true"
 
 {{/*
 The spec of a pod that runs loomcache-admin. Takes `root` and `args`, and optionally `host` (instead of the
-Service), `env`, `mounts` and `volumes`.
+Service), `env`, `mounts`, `volumes` and `restartPolicy`.
 */}}
 {{- define "loomcache.adminPod" -}}
 {{- $root := .root -}}
@@ -61,7 +61,7 @@ Service), `env`, `mounts` and `volumes`.
 {{- $volumes = append $volumes (dict "name" "tls" "secret" (dict "secretName" (include "loomcache.tlsSecret" $root) "items" $keys)) -}}
 {{- end -}}
 {{ include "loomcache.pod" $root }}
-restartPolicy: Never
+restartPolicy: {{ .restartPolicy | default "Never" }}
 containers:
   - name: admin
     image: {{ include "loomcache.image" $root }}
@@ -86,5 +86,25 @@ containers:
     {{- end }}
 {{- with $volumes }}
 volumes: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{- define "loomcache.backupLabels" -}}
+{{ include "loomcache.jobLabels" . }}
+app.kubernetes.io/component: backup
+{{- end -}}
+
+{{/* The same spec with rclone, if the backups go to S3. LoomCache's image has neither rclone nor root certificates. */}}
+{{- define "loomcache.backupPod" -}}
+{{ include "loomcache.adminPod" . }}
+{{- $s3 := .root.Values.backup.s3 }}
+{{- if $s3.bucket }}
+initContainers:
+  - name: rclone
+    image: {{ quote $s3.rcloneImage }}
+    command: [cp, /usr/local/bin/rclone, /etc/ssl/certs/ca-certificates.crt, /work]
+    resources: {{- toYaml .root.Values.jobResources | nindent 6 }}
+    {{- include "loomcache.containerSecurity" .root | nindent 4 }}
+    volumeMounts: {{ toJson .mounts }}
 {{- end }}
 {{- end -}}

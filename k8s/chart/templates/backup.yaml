@@ -1,8 +1,13 @@
 {{- $name := include "loomcache.name" . }}
 {{- if .Values.backup.enabled }}
 {{- $s3 := .Values.backup.s3 }}
-{{- $job := dict "root" . }}
-{{- $args := list "backup" "--name" $name "--keep" (toString (int .Values.backup.keep)) "--into" }}
+{{- $continuous := .Values.backup.continuous }}
+{{- $job := dict "root" . "restartPolicy" (ternary "Always" "Never" $continuous) }}
+{{- $keep := toString (int .Values.backup.keep) }}
+{{- $args := list "backup" "--name" $name "--keep" $keep "--into" }}
+{{- if $continuous }}
+  {{- $args = list "backup" "--continuous" "--name" $name "--keep-for" (print $keep "d") "--into" }}
+{{- end }}
 {{- if $s3.bucket }}
   {{- $place := printf "s3:%s/%s" $s3.bucket (trimAll "/" $s3.prefix) | trimSuffix "/" }}
   {{- $_ := set $job "args" (concat $args (list $place "--rclone" "/work/rclone")) }}
@@ -22,9 +27,28 @@
 {{- else }}
   {{- $claim := dict "claimName" (.Values.backup.volume.existingClaim | default (printf "%s-backups" $name)) }}
   {{- $_ := set $job "args" (append $args "/backups") }}
-  {{- $_ = set $job "mounts" (list (dict "name" "backups" "mountPath" "/backups")) }}
-  {{- $_ = set $job "volumes" (list (dict "name" "backups" "persistentVolumeClaim" $claim)) }}
+  {{- $_ = set $job "env" (list (dict "name" "TMPDIR" "value" "/work")) }}
+  {{- $_ = set $job "mounts" (list (dict "name" "backups" "mountPath" "/backups") (dict "name" "work" "mountPath" "/work")) }}
+  {{- $_ = set $job "volumes" (list (dict "name" "backups" "persistentVolumeClaim" $claim) (dict "name" "work" "emptyDir" dict)) }}
 {{- end }}
+{{- if $continuous }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}-backup
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "loomcache.labels" . | nindent 4 }}
+spec:
+  replicas: 1
+  strategy:
+    type: Recreate
+  selector:
+    matchLabels: {{- include "loomcache.backupLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "loomcache.backupLabels" . | nindent 8 }}
+    spec: {{- include "loomcache.backupPod" $job | nindent 6 }}
+{{- else }}
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -43,18 +67,8 @@ spec:
       template:
         metadata:
           labels: {{- include "loomcache.jobLabels" . | nindent 12 }}
-        spec:
-          {{- include "loomcache.adminPod" $job | nindent 10 }}
-          {{- if $s3.bucket }}
-          # LoomCache's image has neither rclone nor root certificates.
-          initContainers:
-            - name: rclone
-              image: {{ quote $s3.rcloneImage }}
-              command: [cp, /usr/local/bin/rclone, /etc/ssl/certs/ca-certificates.crt, /work]
-              resources: {{- toYaml .Values.jobResources | nindent 16 }}
-              {{- include "loomcache.containerSecurity" . | nindent 14 }}
-              volumeMounts: {{ toJson $job.mounts }}
-          {{- end }}
+        spec: {{- include "loomcache.backupPod" $job | nindent 10 }}
+{{- end }}
 {{- if not (or $s3.bucket .Values.backup.volume.existingClaim) }}
 ---
 apiVersion: v1

@@ -49,6 +49,12 @@
 {{- if and .metrics.alerts (not .metrics.serviceMonitor) -}}
   {{- fail "metrics.alerts needs metrics.serviceMonitor" -}}
 {{- end -}}
+{{- if and .backup.continuous (not .backup.enabled) -}}
+  {{- fail "backup.continuous needs backup.enabled" -}}
+{{- end -}}
+{{- if and .backup.continuous (eq .profile "cache") (not (has (toString .settings.appendonly) (list "yes" "true"))) -}}
+  {{- fail "backup.continuous needs a log: use profile=store, or set settings.appendonly" -}}
+{{- end -}}
 {{- if and .backup.s3.bucket (not .backup.s3.existingSecret) -}}
   {{- fail "backup.s3.bucket needs backup.s3.existingSecret" -}}
 {{- end -}}

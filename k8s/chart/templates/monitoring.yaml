@@ -48,7 +48,7 @@ spec:
             severity: warning
           annotations:
             summary: Backups are scheduled, but none has ever succeeded.
-            description: Read the log of the last job of the CronJob {{ $name }}-backup.
+            description: Read the log of the {{ ternary "Deployment" "last job of the CronJob" .Values.backup.continuous }} {{ $name }}-backup.
     {{- end }}
 {{- end }}
 {{- if .Values.metrics.dashboard }}

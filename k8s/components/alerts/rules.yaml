@@ -206,6 +206,14 @@ spec:
           annotations:
             summary: A TLS certificate expires within a week.
             description: Renew it. The server reads the new files without a restart.
+        - alert: LoomCacheContinuousBackupBehind
+          expr: time() - max by (namespace, job) (loomcache_continuous_backup_timestamp_seconds) > 10 * 60
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The continuous backup lacks the latest writes.
+            description: Read the log of its Deployment or systemd service. If it has ended for good, send CHANGES FORGET with its name.
         - alert: LoomCacheBackupOld
           expr: time() - (max by (namespace, job) (loomcache_last_backup_timestamp_seconds) > 0) > 26 * 3600
           for: 10m

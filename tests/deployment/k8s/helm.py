@@ -98,6 +98,6 @@ def hook_of(thing: Thing) -> str:
 
 
 def pod_of(thing: Thing) -> Thing:
-    """The pod of a Pod, Job, CronJob or StatefulSet."""
+    """The pod of a Pod, Job, CronJob, Deployment or StatefulSet."""
     spec = thing["spec"].get("jobTemplate", thing)["spec"]
     return spec.get("template", thing)

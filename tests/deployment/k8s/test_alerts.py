@@ -74,6 +74,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("TooManyClients", {"loomcache_clients_connected": "95x60"}),
     ("MasterServiceFailing", {"loomcache_master_service_failing": "0x40 1x20"}),
     ("", {"loomcache_master_service_failing": "0x55 1x5"}),
+    ("ContinuousBackupBehind", {"loomcache_continuous_backup_timestamp_seconds": "0+60x30 1800x29"}),
+    ("", {"loomcache_continuous_backup_timestamp_seconds": "0+60x60"}),
     ("CertificateExpiring", {"loomcache_tls_certificate_expiry_timestamp_seconds": "90000x60"}),
 ]
 

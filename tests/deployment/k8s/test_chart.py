@@ -41,15 +41,16 @@ LIKE_OVERLAY: dict[str, Thing] = {
         "resources": {"requests": {"cpu": "50m", "memory": "128Mi"}, "limits": {"memory": "512Mi"}}},
 }
 MONITORED = {"metrics": {"serviceMonitor": True, "alerts": True, "dashboard": True}}
+BACKUP = {"enabled": True, "s3": {"bucket": "b", "existingSecret": "s3"}}
 EVERYTHING = MONITORED | {
     "replicas": 3, "tls": TLS | {"only": False}, "auth": {"users": {"shop": "on >a ~shop:* +@all"}},
     "external": {"enabled": True, "sourceRanges": ["192.0.2.0/24"], "annotations": {"a": "b"}},
-    "backup": {"enabled": True, "s3": {"bucket": "b", "existingSecret": "s3"}}, "image": {"pullSecrets": ["pull"]},
+    "backup": BACKUP, "image": {"pullSecrets": ["pull"]},
     "ingress": {"enabled": True, "host": "cache.example.com", "className": "nginx"},
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "high",
     "podLabels": {"team": "a"}, "podAnnotations": {"a": "b"}, "persistence": {"storageClass": "fast"},
     "networkPolicy": {"extraIngress": [{"ports": [{"port": 8080}]}], "extraEgress": [{"ports": [{"port": 1}]}]}}
-JOBS = ("Pod", "Job", "CronJob")
+JOBS = ("Pod", "Job", "CronJob", "Deployment")
 
 
 def plain(value: Any) -> Any:
@@ -130,6 +131,7 @@ class Chart(unittest.TestCase):
     def test_all_options_together_are_valid_and_two_releases_share_no_object(self) -> None:
         first, second = helm.template(EVERYTHING), helm.template(EVERYTHING, release="second")
         self.check(first)
+        self.check(helm.template(EVERYTHING | {"backup": BACKUP | {"continuous": True}}))
         self.assertFalse(set(map(render.identity, first)) & set(map(render.identity, second)))
 
     def test_the_certificate_has_the_name_that_the_jobs_expect(self) -> None:
@@ -302,6 +304,8 @@ class Chart(unittest.TestCase):
             ({"settings": {"tiering": True}}, "use tiering.mode"),
             ({"settings": {"cluster-standalone": True}}, "use cluster.view"),
             ({"image": {"tag": "0.4.0"}}, "image.tag 0.4.0 is older"), ({"image": {"tag": "v0.3"}}, "is older"),
+            ({"backup": {"continuous": True}}, "backup.enabled"),
+            ({"profile": "cache", "backup": {"enabled": True, "continuous": True}}, "needs a log"),
             ({"backup": {"s3": {"bucket": "b"}}}, "backup.s3.existingSecret")]
         for values, said in cases:
             with self.subTest(values), self.assertRaisesRegex(helm.Refused, said):

@@ -4,6 +4,8 @@
 """
 
 import os
+import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -61,8 +63,8 @@ class Release(unittest.TestCase):
         for pod in self.pods:
             pod.await_status("/readyz", 200)
 
-    def run_job(self, kind: str, name: str, *other_args: str) -> subprocess.CompletedProcess[str]:
-        """Runs the container of that object. Its volumes are folders of this test."""
+    def start_job(self, kind: str, name: str, *other_args: str) -> subprocess.Popen[str]:
+        """Starts the container of that object. Its volumes are folders of this test."""
         (container,) = helm.pod_of(helm.one(self.things, kind, name))["spec"]["containers"]
         self.assertEqual(container["command"], ["/usr/local/bin/loomcache-admin"])
 
@@ -81,9 +83,14 @@ class Release(unittest.TestCase):
             target = rules.Manifests(self.things).ports["redis" if port == "6379" else "redis-tls"]
             environment["LOOMADMIN_ADDRESS"] = f"{host}:{target}"
         arguments = map(local, other_args or container["args"])
-        return subprocess.run([*WITH_HOSTS, str(self.folder / "hosts"), ADMIN, *arguments], capture_output=True,
-                              env={**image.Dockerfile().environment, **environment, "PATH": "/usr/bin:/bin"},
-                              stdin=subprocess.DEVNULL, text=True)
+        return subprocess.Popen([*WITH_HOSTS, str(self.folder / "hosts"), ADMIN, *arguments], text=True,
+                                env={**image.Dockerfile().environment, **environment, "PATH": "/usr/bin:/bin"},
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+
+    def run_job(self, kind: str, name: str, *other_args: str) -> subprocess.CompletedProcess[str]:
+        job = self.start_job(kind, name, *other_args)
+        output, errors = job.communicate()
+        return subprocess.CompletedProcess(job.args, job.returncode, output, errors)
 
     def succeed(self, kind: str, name: str, *other_args: str) -> str:
         result = self.run_job(kind, name, *other_args)
@@ -139,6 +146,23 @@ class Release(unittest.TestCase):
         self.install({"replicas": 3, "cluster": {"view": "forwarding", "bootstrapExpect": 3}, "profile": "cache",
                       "tls": TLS, "settings": PATIENT, "backup": {"enabled": True}})
         self.back_up_and_restore("/backups")
+
+    def test_the_deployment_undoes_a_flush_as_the_manual_says(self) -> None:
+        self.install({"replicas": 3, "cluster": {"bootstrapExpect": 3}, "tls": TLS, "settings": PATIENT,
+                      "backup": {"enabled": True, "continuous": True}})
+        pod = ("Deployment", "loomcache-backup")
+        backup = self.enterContext(self.start_job(*pod))
+        self.addCleanup(backup.kill)
+        wait_until(lambda: "\nloomcache_continuous_backup_timestamp_seconds " in self.pods[0].get("/metrics")[1], 200,
+                   "the metrics have the time of the backup")
+        manual = (Path(__file__).parents[3] / "docs/operate/helm.md").read_text().replace("\\\n", "")
+        audit, restore = map(shlex.split, re.findall("exec deploy/loomcache-backup -- loomcache-admin (.*)", manual))
+        with self.pods[0].connect() as connection:
+            connection.call("SET", "key", "value")
+            connection.call("FLUSHALL")
+            restore[restore.index("--until") + 1] = re.findall(r"^\S+ \S+", self.succeed(*pod, *audit), re.M)[-1]
+            wait_until(lambda: "do not reach" not in self.run_job(*pod, *restore).stderr, 200, "the flush is stored")
+            self.assertEqual(connection.call("GET", "key"), b"value")
 
     @unittest.skipUnless(rclone_with_s3(), "there is no rclone 1.65 or newer")
     def test_the_cron_job_backs_up_to_s3(self) -> None:
