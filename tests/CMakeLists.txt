@@ -79,6 +79,7 @@ loom_program(large_cluster SOURCES simulation/scale/main.cc LINK loom_large_worl
 loom_unit_test(crash LINK loom_crash_checker loom_crash_network)
 loom_unit_test(load LINK loom_load)
 loom_unit_test(inspector LINK loom_inspector)
+loom_unit_test(changes LINK loom_backup)
 
 # Real processes: the loomcache of this build, or what LOOMCACHE_BINARY names.
 if(LOOM_SANITIZE)  # Their processes take no preloaded clock.

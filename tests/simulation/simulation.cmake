@@ -15,7 +15,7 @@ foreach(source IN LISTS sources)
   target_link_options(loom_machine INTERFACE ${wrapped})
 endforeach()
 
-loom_library(loom_workloads FOLDERS ${simulation}/workloads LINK loom_machine loom_linearizability)
+loom_library(loom_workloads FOLDERS ${simulation}/workloads LINK loom_machine loom_linearizability loom_changes)
 loom_library(loom_cluster_simulation FOLDERS ${simulation}/cluster LINK loom_workloads)
 # Little of a run's time is spent here.
 target_compile_options(loom_workloads PRIVATE $<$<CONFIG:Release>:-Og>)

@@ -120,6 +120,7 @@ class HealthCheck {
     if (code == "data-lost") return !plan.keeps_data;
     if (code == "writes-lost") return !plan.keeps_data || cluster_.has_restarted_a_group();
     if (code == "loss-tolerated") return !plan.keeps_data || plan.Has("cache");
+    if (code == "flushed") return plan.Has("changes") || plan.Has("mirror");
     if (code == "memory-full")
       return plan.settings.contains("maxmemory") || plan.settings.contains("maxmemory-process");
     // These only describe what the operator has chosen.

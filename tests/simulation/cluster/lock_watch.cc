@@ -6,6 +6,7 @@
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/errors.h"
+#include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/partition_call.h"
 
 namespace sim {
@@ -93,7 +94,8 @@ std::string LockWatch::AnyRecord() const {
       const storage::Database& ledger = own.keyspace().database(storage::kLedgerDatabase);
       const bool has_slot_record =
           ledger.Find(own.keyspace().Hash(server::kSlotRecordKey)) != nullptr;
-      if (own.serving() && ledger.size() > (has_slot_record ? 1U : 0U))
+      if (own.serving() && ledger.size() > (has_slot_record ? 1U : 0U) +
+                                               (server::HasReaders(own.keyspace()) ? 1U : 0U))
         return "a ledger record" + Where(*node, partition);
     }
   }

@@ -56,8 +56,10 @@ std::string FetchPage(Stage& stage, Seat seat, const std::string& path) {
                           Stage::kServesWithin);
 }
 
-Reply FetchBackup(Stage& stage, Seat seat) {
-  Words requests = {ToResp({"REPLCONF", "rdb-only", "1"}), ToResp({"SYNC"})};
+Reply FetchBackup(Stage& stage, Seat seat, bool is_base) {
+  Words terms = {"REPLCONF", "rdb-only", "1"};
+  if (is_base) terms.insert(terms.end(), {"capa", "loomcache-base"});
+  Words requests = {ToResp(terms), ToResp({"SYNC"})};
   if (stage.plan.settings.contains("requirepass"))
     requests.insert(requests.begin(), ToResp({"AUTH", stage.plan.settings.at("requirepass")}));
   std::string bytes =

@@ -13,7 +13,7 @@ bool AwaitAnswer(Stage& stage, Seat seat, const std::string& question,
 // Returns the response with its head, or as much as came before the connection broke.
 std::string FetchPage(Stage& stage, Seat seat, const std::string& path);
 // Asks for an RDB file as `loomcache-admin backup` does. The reply is the file or an error.
-Reply FetchBackup(Stage& stage, Seat seat);
+Reply FetchBackup(Stage& stage, Seat seat, bool is_base = false);
 
 // Whether the node answers, and says that it has not been removed.
 bool AnswersAsMember(Stage& stage, Seat seat);

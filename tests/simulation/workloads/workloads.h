@@ -47,6 +47,7 @@ extern const Workload kTracking;
 extern const Workload kChannels;
 extern const Workload kDefinitions;
 extern const Workload kBackups;
+extern const Workload kChanges;
 extern const Workload kReplica;
 extern const Workload kObservers;
 extern const Workload kHealth;
@@ -61,7 +62,7 @@ inline constexpr std::array kWorkloads = {
     &kChains,       &kQueues,          &kTags,        &kSessions,   &kUnnoticed, &kJobs,
     &kLimiter,      &kDefragmentation, &kMirror,      &kSearch,     &kTracking,  &kChannels,
     &kDefinitions,  &kBackups,         &kReplica,     &kObservers,  &kHealth,    &kMisses,
-    &kThreadCounts, &kTiering,         &kCompression,
+    &kThreadCounts, &kTiering,         &kCompression, &kChanges,
 };
 
 // 0 if the text of INFO lacks the field.
