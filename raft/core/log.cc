@@ -36,6 +36,11 @@ const Entry* Log::Find(Index index) const {
   return &At(index - before_.index - 1);
 }
 
+size_t Log::PayloadBytesAt(Index index) const {
+  const Entry* entry = Find(index);
+  return entry != nullptr ? entry->payload_bytes() : reader_.PayloadBytesAt(index);
+}
+
 bool Log::Read(Index first, size_t bytes_max, std::vector<Entry>& out) const {
   size_t bytes = 0;
   if (first <= before_.index) {

@@ -32,6 +32,8 @@ class Log {
   std::optional<Term> TermAt(Index index) const;
   // The entry if it is in the window, else nullptr. Valid until the log changes.
   const Entry* Find(Index index) const;
+  // Lets a caller reserve memory before it reads the entry. It is 0 if there is none.
+  size_t PayloadBytesAt(Index index) const;
   // Appends to `out` the entries from `first` on, up to `bytes_max` but at least one, if any
   // follows. Returns false if `first` was compacted away.
   bool Read(Index first, size_t bytes_max, std::vector<Entry>& out) const;

@@ -192,6 +192,12 @@ std::optional<raft::Term> SharedLog::TermAt(PartitionId partition, raft::Index i
   return found->second.TermAt(index);
 }
 
+size_t SharedLog::PayloadBytesAt(PartitionId partition, raft::Index index) const {
+  const auto found = partitions_.find(partition);
+  const EntryAddress* address = found == partitions_.end() ? nullptr : found->second.Find(index);
+  return address == nullptr ? 0 : address->payload_bytes;
+}
+
 raft::Index SharedLog::FirstIndex(PartitionId partition) const {
   const auto found = partitions_.find(partition);
   if (found == partitions_.end() || found->second.empty()) return 0;

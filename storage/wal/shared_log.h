@@ -94,6 +94,7 @@ class SharedLog {
   // Entries at or below `index` are no longer needed (a checkpoint holds them).
   uint64_t Release(PartitionId partition, raft::Index index);
   std::optional<raft::Term> TermAt(PartitionId partition, raft::Index index) const;
+  size_t PayloadBytesAt(PartitionId partition, raft::Index index) const;  // 0 if there is none.
   // Verifies each record. The result ends before an unreadable one, and read_error() gives the
   // reason.
   std::vector<raft::Entry> Read(PartitionId partition, raft::Index first, size_t bytes_max) const;

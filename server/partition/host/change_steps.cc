@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <expected>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -54,6 +55,7 @@ class ChangesStepRunner {
       return Gap(reader->IsActive(partition_.state().wall_ms()) ? Status::kOtherReader
                                                                 : Status::kUnknownReader);
     const ReadPosition& after = step_.wanted.after;
+    if (std::optional<Reply> refusal = RefuseUnlessFits(after.index)) return *refusal;
     if (const Status status = Check(after); status != Status::kOk) return Gap(status);
     const raft::Index first = after.index == 0 ? reader->index : after.index + 1;
     if (is_disk_full()) return Collect(first, partition_.commit());
@@ -63,8 +65,20 @@ class ChangesStepRunner {
   }
 
  private:
+  static constexpr size_t kCopies = 3;  // The entries, the reply and its frame.
+
   const raft::Log& log() const { return partition_.state().core().log(); }
   bool is_disk_full() const { return partition_.admission().disk_full(); }
+
+  // An entry is read whole, however large it is.
+  std::optional<Reply> RefuseUnlessFits(raft::Index index) {
+    const base::Grant grant =
+        base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep)
+            .GrowOrWait(kCopies * log().PayloadBytesAt(index));
+    if (grant == base::Grant::kYes) return std::nullopt;
+    if (grant == base::Grant::kNever) return Gap(Status::kTooLarge);
+    return Reply(std::unexpect, commands::kNoMemoryForCommand);
+  }
 
   Status Check(const ReadPosition& position) const {
     if (position.index == 0) return Status::kOk;
@@ -99,7 +113,6 @@ class ChangesStepRunner {
   }
 
   Reply Collect(raft::Index first, raft::Index last) {
-    constexpr size_t kCopies = 3;  // The entries, the reply and its frame.
     PartitionChanges changes{.has_more = first <= last};
     if (!changes.has_more || step_.wanted.bytes == 0) return changes;
     const auto fits = [this](size_t bytes) {
@@ -108,13 +121,9 @@ class ChangesStepRunner {
     };
     size_t bytes_max = step_.wanted.bytes;
     while (bytes_max > base::kUnreservedBytes / kCopies && !fits(bytes_max)) bytes_max /= 2;
+    if (std::optional<Reply> refusal = RefuseUnlessFits(first)) return *refusal;
     std::vector<raft::Entry> entries;
     if (!log().Read(first, bytes_max, entries)) return Gap(Status::kReleased);
-    const base::Grant grant =
-        base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep)
-            .GrowOrWait((kCopies - 1) * entries.front().payload_bytes());
-    if (grant == base::Grant::kNever) return Gap(Status::kTooLarge);
-    if (grant == base::Grant::kLater) return std::unexpected(commands::kNoMemoryForCommand);
     for (const raft::Entry& entry : entries) {
       if (entry.index > last) break;
       gate_.index = entry.index;

@@ -22,6 +22,9 @@ class PartitionLog final : public raft::LogStorage {
              std::span<const raft::Entry> entries) override;
   void ResetTo(const raft::SnapshotInfo& info) override;
   std::optional<raft::Term> TermAt(raft::Index index) const override;
+  size_t PayloadBytesAt(raft::Index index) const override {
+    return log_.PayloadBytesAt(partition_, index);
+  }
   std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override;
 
   // Makes Read return configuration entries up to `index` as no-ops. They belong to the group that
@@ -68,6 +71,9 @@ class NoLog final : public raft::LogStorage {
   }
   std::optional<raft::Term> TermAt(raft::Index index) const override {
     return log_ != nullptr ? log_->TermAt(index) : spool_.TermAt(index);
+  }
+  size_t PayloadBytesAt(raft::Index index) const override {
+    return log_ != nullptr ? log_->PayloadBytesAt(index) : 0;
   }
   std::vector<raft::Entry> Read(raft::Index first, size_t bytes_max) const override {
     return log_ != nullptr ? log_->Read(first, bytes_max) : spool_.Read(first, bytes_max);

@@ -57,6 +57,7 @@ bool LogMerger::HasRoom(const Log& log) const {
 }
 
 bool LogMerger::is_behind() const {
+  if (!had_entries_) return false;  // A log may stand still, as on a full disk.
   return waiting_bytes_ > kCurrentBytes ||
          std::ranges::any_of(logs_ | std::views::values,
                              [this](const Log& log) { return log.has_more && HasRoom(log); });
@@ -86,18 +87,20 @@ ChangesRequest LogMerger::Request(const ReadProgress& stored) const {
 std::expected<void, std::string> LogMerger::Add(std::span<const std::string_view> replies,
                                                 std::vector<LoggedChange>& out) {
   if (replies.size() != logs_.size()) return std::unexpected("a reply is malformed");
-  bool has_entries = false;
+  const bool has_awaited_gap = std::ranges::any_of(logs_ | std::views::values,
+                                                   [](const Log& log) { return !log.gap.empty(); });
+  had_entries_ = false;
   for (auto&& [log, reply] : std::views::zip(logs_ | std::views::values, replies)) {
     const std::optional<PartitionChanges> changes = base::DecodeFields<PartitionChanges>(reply);
     if (!changes) return std::unexpected("a reply is malformed");
     if (!log.gap.empty()) continue;
     AddEntries(log, *changes);
-    has_entries = has_entries || !changes->entries.empty();
+    had_entries_ = had_entries_ || !changes->entries.empty();
   }
   Release(out);
   for (const auto& [partition, log] : logs_) {
     // The other logs may never get that far, if the cluster has been replaced.
-    if (log.gap.empty() || (log.reached > until_ && has_entries)) continue;
+    if (log.gap.empty() || (log.reached > until_ && (had_entries_ || !has_awaited_gap))) continue;
     return std::unexpected(std::format("partition {} {}", partition, log.gap));
   }
   return {};

@@ -68,6 +68,7 @@ class LogMerger {
   std::map<uint32_t, Log> logs_;  // Those with slots at `until_`, by partition.
   std::map<std::pair<base::Stamp, uint32_t>, Waiting> waiting_;  // By stamp and partition.
   size_t waiting_bytes_ = 0;
+  bool had_entries_ = true;  // In the last replies.
 };
 
 }  // namespace server

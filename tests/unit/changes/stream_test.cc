@@ -74,6 +74,25 @@ TEST_CASE("log merger: a gap follows all changes that precede it") {
   CHECK(stream.merger.progress().until == 7);
 }
 
+TEST_CASE("log merger: the other logs are asked once to reach a gap") {
+  Stream stream;
+  const PartitionChanges released{.status = PartitionChanges::Status::kReleased};
+  CHECK(stream.Add({Entries({EntryOf(5)}), {}}) == "");
+  CHECK(stream.Add({released, {}}) == "");
+  Stream replaced = stream;
+  CHECK(stream.Add({released, Entries({EntryOf(6)})}).starts_with("5 partition 0 no longer"));
+  CHECK(replaced.Add({released, {}}).starts_with("partition 0 no longer"));
+}
+
+TEST_CASE("log merger: it does not hurry while a log stands still") {
+  Stream stream;
+  const std::string value(kChangesBytesMax, 'v');
+  CHECK(stream.Add({Entries({EntryOf(5, 0, {"set", "key", value})}), {}}) == "");
+  CHECK(stream.merger.is_behind());
+  CHECK(stream.Add({{}, {}}) == "");
+  CHECK(!stream.merger.is_behind());
+}
+
 TEST_CASE("log merger: a stamp that goes back is a gap") {
   CHECK(Stream().Add({Entries({EntryOf(5), EntryOf(4)}), Entries({EntryOf(9)})}) ==
         "5 partition 0 has gone back in time");
