@@ -31,7 +31,7 @@ Status Backup(administration::Context& context) {
   Result<Location> location = LocationOf(context.arguments, "into");
   if (!location) return std::unexpected(location.error());
   if (context.arguments.Has("continuous")) return BackUpContinuously(context, *location);
-  for (const std::string option : {"keep-for", "interval"}) {
+  for (const std::string option : {"keep-for", "interval", "new-base"}) {
     if (context.arguments.Has(option))
       return Fail("--" + option + " needs --continuous", administration::Failure::Kind::kUsage);
   }

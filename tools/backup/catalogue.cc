@@ -31,9 +31,11 @@ std::optional<base::Stamp> ParseTime(std::string_view text, const char* format) 
 std::string MomentText(base::Stamp stamp) { return std::format("{:%F %T}", TimeOf(stamp)); }
 
 std::optional<base::Stamp> ParseMoment(std::string text) {
+  for (const std::string_view zone : {"Z", " UTC"}) {
+    if (text.ends_with(zone)) text.resize(text.size() - zone.size());
+  }
   std::ranges::replace(text, 'T', ' ');
-  if (text.ends_with('Z')) text.pop_back();
-  for (const char* format : {"%F %T", "%F %T%Ez", "%F %R", "%F %R%Ez"}) {
+  for (const char* format : {"%F %T", "%F %T %Ez", "%F %R", "%F %R %Ez"}) {
     if (const std::optional<base::Stamp> stamp = ParseTime(text, format)) return stamp;
   }
   return std::nullopt;
@@ -118,11 +120,12 @@ std::vector<Period> Catalogue::Periods() const {
 }
 
 std::vector<Piece> Catalogue::Obsolete(base::Stamp oldest) const {
-  const auto newer =
-      std::ranges::find_if(bases_, [oldest](const Piece& base) { return base.until > oldest; });
-  if (newer == bases_.begin()) return {};
-  const Piece& first = *std::prev(newer);
-  std::vector<Piece> obsolete(bases_.begin(), std::prev(newer));
+  // An earlier history may have later stamps, from a clock that was ahead.
+  const auto kept = std::ranges::find_last_if(
+      bases_, [oldest](const Piece& base) { return base.until <= oldest; });
+  if (kept.empty()) return {};
+  const Piece& first = kept.front();
+  std::vector<Piece> obsolete(bases_.begin(), kept.begin());
   obsolete.insert(obsolete.end(), segments_.begin(),
                   std::ranges::lower_bound(segments_, Piece{first.history, first.from + 1}));
   std::ranges::sort(obsolete);

@@ -21,7 +21,7 @@
 namespace backup {
 
 std::string MomentText(base::Stamp stamp);  // "2027-01-10 14:05:00.000000", in UTC.
-// Takes that form, also without seconds or their fraction, with a T, and with Z or an offset.
+// Takes that form, also without seconds or their fraction, with a T, and with Z, UTC or an offset.
 std::optional<base::Stamp> ParseMoment(std::string text);
 
 struct Piece {

@@ -106,7 +106,9 @@ class ContinuousBackup {
       return {};
     }
     history_ = last.history;
-    Begin(segment->end, segment->bytes_until_base);
+    // The last segment may have been stored just before the base that it asks for.
+    const uint64_t bytes_until_base = std::max(segment->bytes_until_base, kBytesBetweenBasesMin);
+    Begin(segment->end, context_.arguments.Has("new-base") ? 0 : bytes_until_base);
     Log("Continuing after " + MomentText(last.until) + ".");
     return {};
   }
@@ -138,7 +140,7 @@ class ContinuousBackup {
       const Piece piece{history_, recorded_at_, open_.from, /*is_base=*/true};
       base_ = std::make_unique<BaseJob>(context_, archive_, piece);
     }
-    if (base_) AdvanceBase();
+    if (Status status = base_ ? AdvanceBase() : Status(); !status) return status;
     return Maintain();
   }
 
@@ -207,6 +209,7 @@ class ContinuousBackup {
     if (Status status = StoreSegment(); !status) return status;
     Log("The changes end at " + MomentText(stored_.until) + ", because " + why +
         ". Later moments can be restored from the next base on.");
+    may_have_unlisted_base_ = may_have_unlisted_base_ || base_;
     base_.reset();
     merger_.reset();
     return {};
@@ -241,6 +244,7 @@ class ContinuousBackup {
     Status status = archive_.Begin(file);
     if (status) status = file.Append(server::EncodeSegment(open_));
     if (status) status = archive_.Store(file, catalogue_.NameOf(piece));
+    if (!status && base_) base_->OnReadFailed(open_.end.until);  // Nothing is read meanwhile.
     if (!status) return status;
     catalogue_.Add(piece);
     stored_ = open_.end;
@@ -261,14 +265,18 @@ class ContinuousBackup {
            stored_.until > catalogue_.bases().back().until + 1000 * age_ms_max;
   }
 
-  void AdvanceBase() {
+  Status AdvanceBase() {
     const Result<std::optional<BaseJob::Base>> done = base_->Advance(catalogue_, stored_.until);
-    if (done && !*done) return;
+    if (done && !*done) return {};
     base_.reset();
     if (!done) {
+      is_final_ = catalogue_.bases().empty();  // The user may lack a right.
+      if (is_final_) return std::unexpected(done.error());
+      may_have_unlisted_base_ = true;
       base_pause_ms_ = std::clamp<uint64_t>(2 * base_pause_ms_, 1000, 15 * kMinuteMs);
       next_base_ms_ = base::ReadAwakeMs() + base_pause_ms_;
-      return Log("A base has failed, and will be taken again: " + done.error().message);
+      Log("A base has failed, and will be taken again: " + done.error().message);
+      return {};
     }
     const BaseJob::Base& base = **done;
     base_pause_ms_ = maintained_ms_ = 0;
@@ -276,6 +284,7 @@ class ContinuousBackup {
     catalogue_.Add(base.piece);
     Log("Stored a base of " + administration::Bytes(base.bytes) + " at " +
         MomentText(base.piece.until) + ".");
+    return {};
   }
 
   // Tells the cluster how far the backup reaches, and deletes what is too old. A server's clock
@@ -290,6 +299,12 @@ class ContinuousBackup {
     const base::Stamp newest = std::min(now, stored_.until);
     const auto reply = node_->Call({"CHANGES", "STORED", name_, std::to_string(newest / 1000)});
     if (!reply) return Failed(reply.error(), "tell the cluster of the backup", "+changes");
+    if (may_have_unlisted_base_) {
+      const Result<std::vector<std::string>> listed = archive_.ListAll();
+      if (!listed) return std::unexpected(listed.error());
+      catalogue_ = Catalogue(name_, *listed);
+      may_have_unlisted_base_ = false;
+    }
     const std::vector<Piece> obsolete =
         catalogue_.Obsolete(newest - std::min(newest, 1000 * schedule_.keep_ms));
     std::vector<std::string> names;
@@ -325,6 +340,7 @@ class ContinuousBackup {
   std::optional<server::StampedDefinitions> definitions_;  // The last recorded, without a stamp.
   base::Stamp recorded_at_ = 0;
   std::unique_ptr<BaseJob> base_;
+  bool may_have_unlisted_base_ = false;  // An upload may have arrived after all.
 
   uint64_t stored_ms_ = base::ReadAwakeMs();  // Monotonic, like the next three.
   uint64_t defined_ms_ = 0;

@@ -1,6 +1,7 @@
 #include "tools/backup/moment_file.h"
 
 #include <algorithm>
+#include <future>
 #include <ranges>
 #include <set>
 #include <utility>
@@ -33,6 +34,33 @@ class UnsyncedFile final : public storage::File {
   const std::unique_ptr<storage::File> file_;
 };
 
+// Reads the next segment on another thread while the caller works on this one.
+class SegmentsAhead {
+ public:
+  using Loaded = std::expected<server::Segment, std::string>;
+
+  SegmentsAhead(PieceFiles& files, std::span<const Piece> segments, size_t fetched)
+      : files_(files), segments_(segments), fetched_(fetched) {}
+
+  Loaded Load(size_t number) {
+    if (number != next_number_) next_ = {};  // This waits for the thread.
+    Loaded segment = next_.valid() ? next_.get() : files_.LoadSegment(segments_[number]);
+    next_number_ = number + 1;
+    if (next_number_ < fetched_) {
+      next_ = std::async(std::launch::async, &PieceFiles::LoadSegment, &files_,
+                         segments_[next_number_]);
+    }
+    return segment;
+  }
+
+ private:
+  PieceFiles& files_;
+  const std::span<const Piece> segments_;
+  const size_t fetched_;
+  size_t next_number_ = 0;
+  std::future<Loaded> next_;
+};
+
 std::string HoleText(const Chain& chain) {
   return "the files with the changes from " + MomentText(chain.until) + " to " +
          MomentText(chain.resumes_at.value_or(0)) + " are missing";
@@ -54,9 +82,9 @@ std::expected<base::Stamp, server::MomentFailure> WriteFromBase(PieceFiles& file
     return std::unexpected(Failure{MomentCause::kOther, fetched.error().message});
   const auto file = files.Open(base);
   if (!file) return std::unexpected(Failure{MomentCause::kBase, file.error()});
-  const server::SegmentChain segments{chain.segments.size(), chain.until, [&](size_t number) {
-                                        return files.LoadSegment(chain.segments[number]);
-                                      }};
+  SegmentsAhead ahead(files, chain.segments, needed.size() - 1);
+  const server::SegmentChain segments{chain.segments.size(), chain.until,
+                                      [&](size_t number) { return ahead.Load(number); }};
   auto moment = server::WriteMoment(**file, segments, until, out);
   if (moment) return moment;
   Failure& failure = moment.error();
@@ -100,7 +128,8 @@ Result<MomentFile> WriteMomentFile(const Archive& archive, const Catalogue& cata
     const Chain chain = catalogue.ChainOf(base);
     const auto moment = WriteFromBase(files, base, chain, until, out);
     // An older history would silently lack the writes of the newer one.
-    if (moment && !until && base.history != catalogue.bases().back().history) {
+    if (moment && !until && base.history != catalogue.last_history()) {
+      if (faults.empty()) faults.emplace_back("the newest changes have no base");
       return Fail(administration::Join(faults, "; ") + ". The newest moment before that is " +
                   MomentText(*moment) + ".");
     }
@@ -110,9 +139,12 @@ Result<MomentFile> WriteMomentFile(const Archive& archive, const Catalogue& cata
     if (!failure.what.empty()) faults.push_back(failure.what);
     if (failure.cause == MomentCause::kBase) continue;
     if (failure.what.empty()) faults.emplace_back("the changes do not reach that moment");
+    const bool may_follow = failure.what.empty() && base.history == catalogue.last_history();
     return Fail(administration::Join(faults, "; ") + ". " +
-                WhatRemains(catalogue, base, failure.newest));
+                WhatRemains(catalogue, base, failure.newest) +
+                (may_follow ? " If the backup is running, try again after its interval." : ""));
   }
+  if (catalogue.bases().empty()) return Fail("the backup has changes, but no base (*.rdb)");
   if (faults.empty())
     return Fail("the backup has no such moment. " + PeriodsText(catalogue.Periods()));
   return Fail(administration::Join(faults, "; ") + ". There is no older base.");
@@ -149,7 +181,8 @@ Result<std::vector<Period>> VerifyPieces(const Archive& archive, Catalogue catal
   catalogue.Remove(damaged);
   std::vector<Period> periods = catalogue.Periods();
   if (faults.empty()) return periods;
-  return Fail(administration::Join(faults, "; ") + ". " + PeriodsText(periods));
+  return Fail(administration::Join(faults, "; ") + ". " + PeriodsText(periods) +
+              " If that lacks the newest, start the backup again with --new-base.");
 }
 
 std::string PeriodsText(std::span<const Period> periods) {

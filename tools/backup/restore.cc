@@ -74,12 +74,17 @@ class Restoration {
  private:
   Result<RestoreReport> RunForSome(const std::string& pattern) {
     keys_.set_pattern(pattern);
-    Status status = keys_.Load();
-    if (status) status = CompareKeys();
-    if (!status) return std::unexpected(status.error());
-    if (result_.equal + result_.expired == 0)
-      return Fail("no key of the backup matches " + pattern);
-    return RestoreReport{.keys = result_.equal, .expired = result_.expired, .notes = {}};
+    if (const Status status = keys_.Load(); !status) return std::unexpected(status.error());
+    const Result<Comparison> found = keys_.Compare();
+    if (!found) return std::unexpected(found.error());
+    const uint64_t changed = found->missing + found->different + found->untagged;
+    RestoreReport report{.keys = found->equal + changed, .expired = found->expired, .notes = {}};
+    if (report.keys + report.expired == 0) return Fail("no key of the backup matches " + pattern);
+    if (changed != 0) {
+      report.notes.push_back("Keys that clients have changed or the target has evicted since: " +
+                             Count(changed) + ", first " + found->example + ".");
+    }
+    return report;
   }
 
   Result<std::vector<client::Reply>> Everywhere(const client::Words& words) {
@@ -293,7 +298,7 @@ class Restoration {
     return status ? RunAll(last) : status;
   }
 
-  Status CompareKeys() {
+  Status Verify() {
     const Result<Comparison> found = keys_.Compare();
     if (!found) return std::unexpected(found.error());
     result_ = *found;
@@ -303,11 +308,6 @@ class Restoration {
                   found->example + ". Either the target evicted keys and needs more memory, or " +
                   "clients wrote to it.");
     }
-    return {};
-  }
-
-  Status Verify() {
-    if (Status compared = CompareKeys(); !compared) return compared;
     const Result<uint64_t> others = CountKeysBeyond(result_.equal + result_.expired);
     if (!others) return std::unexpected(others.error());
     if (*others == 0) return {};

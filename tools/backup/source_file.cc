@@ -184,11 +184,7 @@ Status WriteMoment(const Location& location, const Catalogue& catalogue,
     return Fail("there is no continuous backup like " +
                 location.archive.PathOf(location.series + "-*.changes"));
   }
-  if (context.arguments.Has("check") && !*until) {
-    const auto periods = VerifyPieces(location.archive, catalogue, context.terminal);
-    if (!periods) return std::unexpected(periods.error());
-    source.warnings.push_back(PeriodsText(*periods));
-  } else if (!*until && catalogue.Periods().size() > 1) {
+  if (!context.arguments.Has("check") && !*until && catalogue.Periods().size() > 1) {
     // The newest period may be that of a cluster that has come back empty.
     source.warnings.push_back("The backup has gaps. " + PeriodsText(catalogue.Periods()));
   }
@@ -210,6 +206,11 @@ Result<std::string> FetchLatest(const Location& location, administration::Contex
     if (IsDatedName(location.series, name)) dated = std::max(dated, name);
   }
   const Catalogue catalogue(location.series, *names);
+  if (context.arguments.Has("check") && !context.arguments.Has("until") && !catalogue.empty()) {
+    const auto verified = VerifyPieces(location.archive, catalogue, context.terminal);
+    if (!verified) return std::unexpected(verified.error());
+    source.warnings.push_back(PeriodsText(*verified));
+  }
   const std::vector<Period> periods = catalogue.Periods();
   const auto newest_s =
       static_cast<std::time_t>(periods.empty() ? 0 : periods.back().until / 1'000'000);

@@ -18,6 +18,7 @@ constexpr administration::Option kBackupOptions[] = {
     {"continuous", "", "With --into: keep running, and store every write"},
     {"keep-for", "PERIOD", "With --continuous: how far back a restore can go; default 7d"},
     {"interval", "SECONDS", "With --continuous: how often it stores the writes; default 10"},
+    {"new-base", "", "With --continuous: begin with a new full copy"},
     {"redis-indexes", "", "Also write the search indexes for a Redis that has search"},
     {"valkey", "", "Write a file that Valkey loads, with the deadlines of hash fields"},
     kNameOption,

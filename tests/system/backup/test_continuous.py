@@ -136,6 +136,18 @@ class Continuous(fixture.Backups):
         self.succeeds(follower.node, "restore", "--latest", follower.folder, "--until", moment, "--output", self.file)
         return self.file
 
+    def test_some_keys_come_back_while_clients_write_them(self) -> None:
+        source = self.single(*LOGGED)
+        source.call("MSET", *(word for account in ACCOUNTS for word in (account, BALANCE)))
+        follower = self.follow(source)
+        moment = self.mark(follower)
+        transfers = Transfers(source.port)
+        transfers.start()
+        self.addCleanup(transfers.stop)
+        transfers.wait_for_more()
+        report = self.succeeds(source, "restore", "--latest", follower.folder, "--until", moment, "--match", "*")
+        self.assertEqual(report["keys"], len(ACCOUNTS))
+
     def test_changes_may_use_keys_that_they_do_not_name(self) -> None:
         source = self.single(*LOGGED)
         source.call("MSET", "weight:a", 2, "weight:b", 1)
@@ -188,6 +200,10 @@ class Continuous(fixture.Backups):
                    follower.folder, "--until", inside, "--check")
         notes = self.succeeds(source, "restore", "--latest", follower.folder, "--check")["notes"]
         self.assertRegex(notes[0], "It can restore the moments from .* to .*, and from .* to ")
+        follower.stop()
+        follower.pieces(".rdb")[-1].unlink()
+        self.fails("the newest changes have no base. The newest moment before that is", source, "restore", "--latest",
+                   follower.folder, "--overwrite", "--yes")
 
     def test_a_damaged_or_missing_piece_is_named_with_the_newest_moment(self) -> None:
         source = self.single(*LOGGED)
@@ -212,6 +228,8 @@ class Continuous(fixture.Backups):
             self.assertEqual(target.call("DBSIZE"), 0)
             (newest,) = re.findall(r"newest moment before that is (\S+ [\d:]+\.\d+)", text)
             self.assertEqual(self.restored(follower, newest).call("GET", "count"), b"1")
+        follower = self.follow(source, "--new-base")
+        self.assertEqual(self.restored(follower, self.mark(follower)).call("GET", "count"), b"3")
 
     def test_it_prunes_and_falls_back_on_an_older_base(self) -> None:
         source = self.single(*LOGGED)
@@ -256,6 +274,10 @@ class Continuous(fixture.Backups):
         self.mark(follower)
         follower.stop()
         self.assertEqual(len(follower.log().splitlines()), 1, follower.log())
+        shutil.rmtree(follower.folder)
+        source.call("ACL", "SETUSER", "backup", "-sync")
+        self.fails("Give the user .*sync", source, "backup", "--continuous", "--into", follower.folder, "--name", "second",
+                   "--user", "backup", "--password-file", self.folder / "password")
 
     def test_what_cannot_work_is_refused(self) -> None:
         source = self.single(*LOGGED)
@@ -263,6 +285,7 @@ class Continuous(fixture.Backups):
         self.fails("needs appendonly yes", self.single("--appendonly", "no"), *into)
         self.fails("--keep-for takes", source, *into, "--keep-for", "7")
         self.fails("excludes --keep", source, *into, "--keep", 7)
+        self.fails("--match can be given only once", source, "restore", self.file, "--match", "a", "--match", "b")
         self.fails("needs --continuous", source, "backup", "--into", self.folder, "--keep-for", "1d")
         self.fails("no continuous backup", source, "restore", "--latest", self.folder, "--until", "2027-01-01 10:00")
         follower = self.follow(source)

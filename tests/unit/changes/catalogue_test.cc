@@ -33,7 +33,9 @@ TEST_CASE("catalogue: a moment is read in the usual forms") {
   CHECK(ParseMoment("2027-01-10 14:05:31.204001") == kMinute + 31'204'001);
   CHECK(ParseMoment("2027-01-10T14:05:31.2Z") == kMinute + 31'200'000);
   CHECK(ParseMoment("2027-01-10 15:05:00+01:00") == kMinute);
+  CHECK(ParseMoment("2027-01-10 15:05:00 +01:00") == kMinute);
   CHECK(ParseMoment("2027-01-10 14:05") == kMinute);
+  CHECK(ParseMoment("2027-01-10 14:05 UTC") == kMinute);
   for (const char* text : {"", "14:05", "2027-01-10", "2027-02-30 10:00", "1960-01-01 10:00",
                            "2027-01-10 14:05:31 CET"})
     CHECK_MESSAGE(!ParseMoment(text), text);
@@ -63,6 +65,8 @@ TEST_CASE("catalogue: periods end at gaps, and pruning keeps all that the oldest
   pruned.Remove(catalogue.Obsolete(1000));
   CHECK(pruned.Periods() == std::vector<Period>{{45, 50}});
   CHECK(pruned.segments().size() == 1);
+  CHECK(CatalogueOf({BaseOf(1, 900, 905), BaseOf(2, 40, 45)}).Obsolete(50) ==
+        std::vector{BaseOf(1, 900, 905)});
 }
 
 }  // namespace

@@ -62,6 +62,8 @@ Status TakeOption(std::span<const std::string_view> words, size_t& i, Arguments&
   const std::string name(words[i].substr(0, equals));
   const Result<const Option*> option = FindOption(name, arguments.command);
   if (!option) return std::unexpected(option.error());
+  // Another option's last value counts, but a second pattern looks as if it added to the first.
+  if (name == "--match" && arguments.Has("match")) return Misuse("--match can be given only once.");
   std::string& value = arguments.options[std::string((*option)->name)];
   if (equals != std::string_view::npos) {
     if ((*option)->value.empty()) return Misuse(name + " takes no value.");
