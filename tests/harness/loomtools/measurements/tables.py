@@ -279,6 +279,10 @@ def backup(result: Result) -> Rows:
         "longest ms": "longest ms"})
 
 
+def undo(result: Result) -> Rows:
+    return pick(result.lines("way back"), {name: name for name in ("way back", "s", "÷ Valkey")})
+
+
 def background(result: Result) -> Rows:
     lines = result.lines("program")
     for line in lines:
@@ -420,6 +424,7 @@ TABLES = {
     "split": Table(split, ["split"]),
     "rdb": Table(rdb, ["rdb"]),
     "backup": Table(backup, ["backup"]),
+    "undo": Table(undo, ["undo"]),
     "background": Table(background, ["background"]),
     "stampede": Table(stampede, ["stampede"], has_caption=False),
     "invalidation": Table(invalidation, ["stampede"]),
