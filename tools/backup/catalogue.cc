@@ -78,7 +78,8 @@ uint32_t Catalogue::last_history() const {
 
 void Catalogue::Add(const Piece& piece) {
   std::vector<Piece>& pieces = piece.is_base ? bases_ : segments_;
-  pieces.insert(std::ranges::upper_bound(pieces, piece), piece);
+  const auto place = std::ranges::lower_bound(pieces, piece);
+  if (place == pieces.end() || *place != piece) pieces.insert(place, piece);
 }
 
 void Catalogue::Remove(std::span<const Piece> pieces) {

@@ -58,7 +58,7 @@ class Catalogue {
   bool empty() const { return bases_.empty() && segments_.empty(); }
   uint32_t last_history() const;
 
-  void Add(const Piece& piece);
+  void Add(const Piece& piece);                // A listing may have brought it already.
   void Remove(std::span<const Piece> pieces);  // They must be sorted.
 
   Chain ChainOf(const Piece& base) const;

@@ -107,7 +107,9 @@ class ContinuousBackup {
     }
     history_ = last.history;
     // The last segment may have been stored just before the base that it asks for.
-    const uint64_t bytes_until_base = std::max(segment->bytes_until_base, kBytesBetweenBasesMin);
+    const bool has_that_base = HasBase() && catalogue_.bases().back().until >= last.from;
+    const uint64_t bytes_until_base =
+        std::max(segment->bytes_until_base, has_that_base ? kBytesBetweenBasesMin : 0);
     Begin(segment->end, context_.arguments.Has("new-base") ? 0 : bytes_until_base);
     Log("Continuing after " + MomentText(last.until) + ".");
     return {};
@@ -270,7 +272,7 @@ class ContinuousBackup {
     if (done && !*done) return {};
     base_.reset();
     if (!done) {
-      is_final_ = catalogue_.bases().empty();  // The user may lack a right.
+      is_final_ = done.error().message.contains("NOPERM");
       if (is_final_) return std::unexpected(done.error());
       may_have_unlisted_base_ = true;
       base_pause_ms_ = std::clamp<uint64_t>(2 * base_pause_ms_, 1000, 15 * kMinuteMs);

@@ -55,7 +55,8 @@ class ChangesStepRunner {
       return Gap(reader->IsActive(partition_.state().wall_ms()) ? Status::kOtherReader
                                                                 : Status::kUnknownReader);
     const ReadPosition& after = step_.wanted.after;
-    if (std::optional<Reply> refusal = RefuseUnlessFits(after.index)) return *refusal;
+    if (std::optional<Reply> refusal = RefuseUnlessFits(after.index, /*sent_copies=*/0))
+      return *refusal;
     if (const Status status = Check(after); status != Status::kOk) return Gap(status);
     const raft::Index first = after.index == 0 ? reader->index : after.index + 1;
     if (is_disk_full()) return Collect(first, partition_.commit());
@@ -71,10 +72,14 @@ class ChangesStepRunner {
   bool is_disk_full() const { return partition_.admission().disk_full(); }
 
   // An entry is read whole, however large it is.
-  std::optional<Reply> RefuseUnlessFits(raft::Index index) {
+  std::optional<Reply> RefuseUnlessFits(raft::Index index, size_t sent_copies) {
+    // A read from disk briefly holds it twice.
+    const size_t copies =
+        log().Find(index) != nullptr ? sent_copies : std::max<size_t>(sent_copies + 1, 2);
+    const size_t bytes = copies * log().PayloadBytesAt(index);
+    if (bytes <= base::kUnreservedBytes) return std::nullopt;
     const base::Grant grant =
-        base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep)
-            .GrowOrWait(kCopies * log().PayloadBytesAt(index));
+        base::Reservation(partition_.options().memory, base::MemoryUse::kUpkeep).GrowOrWait(bytes);
     if (grant == base::Grant::kYes) return std::nullopt;
     if (grant == base::Grant::kNever) return Gap(Status::kTooLarge);
     return Reply(std::unexpect, commands::kNoMemoryForCommand);
@@ -121,7 +126,7 @@ class ChangesStepRunner {
     };
     size_t bytes_max = step_.wanted.bytes;
     while (bytes_max > base::kUnreservedBytes / kCopies && !fits(bytes_max)) bytes_max /= 2;
-    if (std::optional<Reply> refusal = RefuseUnlessFits(first)) return *refusal;
+    if (std::optional<Reply> refusal = RefuseUnlessFits(first, kCopies - 1)) return *refusal;
     std::vector<raft::Entry> entries;
     if (!log().Read(first, bytes_max, entries)) return Gap(Status::kReleased);
     for (const raft::Entry& entry : entries) {

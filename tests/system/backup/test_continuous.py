@@ -276,8 +276,8 @@ class Continuous(fixture.Backups):
         self.assertEqual(len(follower.log().splitlines()), 1, follower.log())
         shutil.rmtree(follower.folder)
         source.call("ACL", "SETUSER", "backup", "-sync")
-        self.fails("Give the user .*sync", source, "backup", "--continuous", "--into", follower.folder, "--name", "second",
-                   "--user", "backup", "--password-file", self.folder / "password")
+        self.fails("Give the user .*sync", source, "backup", "--continuous", "--into", follower.folder,
+                   "--name", "second", "--user", "backup", "--password-file", self.folder / "password")
 
     def test_what_cannot_work_is_refused(self) -> None:
         source = self.single(*LOGGED)

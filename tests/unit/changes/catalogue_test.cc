@@ -62,7 +62,8 @@ TEST_CASE("catalogue: periods end at gaps, and pruning keeps all that the oldest
   CHECK(catalogue.Obsolete(21).empty());
   CHECK(catalogue.Obsolete(22) == std::vector{BaseOf(1, 10, 15), SegmentOf(1, 10, 20)});
   Catalogue pruned = catalogue;
-  pruned.Remove(catalogue.Obsolete(1000));
+  pruned.Add(BaseOf(2, 40, 45));
+  pruned.Remove(pruned.Obsolete(1000));
   CHECK(pruned.Periods() == std::vector<Period>{{45, 50}});
   CHECK(pruned.segments().size() == 1);
   CHECK(CatalogueOf({BaseOf(1, 900, 905), BaseOf(2, 40, 45)}).Obsolete(50) ==
