@@ -111,7 +111,12 @@ class Chart(unittest.TestCase):
         servers = [thing for thing in things if thing["kind"] not in JOBS]
         self.assertEqual(rules.faults(servers, definitions, image.Dockerfile()), [])
         for job in (thing for thing in things if thing["kind"] in JOBS):
-            self.assertEqual(schema.faults_of(job, definitions), [])
+            if job["kind"] == "Deployment":  # The definitions lack it. Its other fields are a StatefulSet's.
+                self.assertEqual(job["spec"].pop("strategy"), {"type": "Recreate"})
+                self.assertEqual(job["spec"]["selector"]["matchLabels"], job["spec"]["template"]["metadata"]["labels"])
+                self.assertEqual(schema.faults_of(job | {"kind": "StatefulSet"}, definitions), [])
+            else:
+                self.assertEqual(schema.faults_of(job, definitions), [])
             manifests = rules.Manifests(servers)
             manifests.things = [{"kind": "Job", "spec": {"template": helm.pod_of(job)}}]
             self.assertEqual(list(rules.security(manifests)), [])
