@@ -42,7 +42,9 @@ struct Deferred {
   const Command* command = nullptr;  // For admission.
   Caller caller;
   uint16_t slot = 0;  // For MOVED.
-  size_t bytes = 0;   // The memory that it holds while it waits.
+  // False if only the node that has sent it holds a reservation for its bytes.
+  bool is_reserved_here = true;
+  size_t bytes = 0;  // The memory that it holds while it waits.
   // Null: `call` runs.
   std::function<Gate(Partition& partition, std::string& reply)> run;
   OnOutcome answer;          // Called once, when the reply may leave.
@@ -58,8 +60,11 @@ struct Deferred {
 
   // The limit of its reply, or 0. A local client's reply asks this node's budget instead.
   size_t reply_bytes_max() const { return caller.remote ? room.bytes : 0; }
-  // For the limits of queues. One huge value must not fill them, or other commands would fail.
-  size_t capped_bytes() const { return std::min<size_t>(bytes, 8 << 20); }
+  // For the limits of queues. The pool bounds reserved bytes already. One huge call must not fill a
+  // queue either, or other commands would fail.
+  size_t capped_bytes() const {
+    return std::min<size_t>(bytes, is_reserved_here ? base::kUnreservedBytes : 8 << 20);
+  }
 };
 
 }  // namespace server

@@ -107,6 +107,7 @@ void PeerCalls::OnCall(raft::NodeId from, uint32_t partition, std::string_view p
   }
   command.answer = answer;
   command.room.bytes = room_bytes;
+  command.is_reserved_here = false;
   if (payload.size() > base::kUnreservedBytes && partition != kControlGroup && !Reserve(command))
     return;
   if ((command.command->flags & kBlocking) != 0) {
@@ -148,6 +149,7 @@ bool PeerCalls::Reserve(Deferred& command) {
     return false;
   }
   throttle_until_ms_ = 0;
+  command.is_reserved_here = true;
   memory->Settle(IsScript(row) ? SIZE_MAX : command.bytes);  // See RequestMemory::BeforeRun.
   command.answer = [memory, answer = std::move(command.answer)](Outcome outcome) {
     answer(std::move(outcome));

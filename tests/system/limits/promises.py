@@ -196,7 +196,7 @@ def work_side_by_side(nodes: PromisedNodes) -> None:
 
 
 def overwrite_in_a_crowd(nodes: PromisedNodes) -> None:
-    """The requests are larger than a node together, but the keys do not grow."""
+    """The requests are larger than a node together, but the keys do not grow. A store changes its master meanwhile."""
     value = bytes(MB)
     nodes.run([("SET", key, value) for key in ["value", *range(16)]])
     nodes.make_full()
@@ -205,6 +205,8 @@ def overwrite_in_a_crowd(nodes: PromisedNodes) -> None:
         wait_until(lambda: nodes.send([("SET", "value", value)]) == ["OK"], nodes.options.timeout, "there is room")
 
     def run(number: int) -> None:
+        if number == nodes.options.limit_mb // 2 and nodes.options.partitions == 1 and not nodes.is_cache:
+            nodes.master().call("FAILOVER")
         expect(nodes.through(nodes.servers[number % len(nodes.servers)], [("SET", "value", value)]), "OK", "SET")
     with concurrent.futures.ThreadPoolExecutor(150) as pool:
         nodes.expect_no_eviction(lambda: list(pool.map(run, range(nodes.options.limit_mb))), len(value))
