@@ -177,6 +177,16 @@ void ApplyStagedAdd(Call& call) {
 
 void ApplyStagedDrop(Call& call) { storage::StagedValue(call.keyspace(), call.args[1]).Drop(); }
 
+void ApplyStagedRow(Call& call) {
+  auto item = storage::DecodeValue(call.args[1], call.args[2], call.keyspace().hash_seed());
+  if (!item || !storage::StagedValue::OwnsKey(call.args[1]))
+    return call.reply.Error(kBadStagedValue);
+  storage::Database& ledger = call.keyspace().database(storage::kLedgerDatabase);
+  const storage::HashedKey key = call.Hash(call.args[1]);
+  ledger.Delete(key);
+  ledger.Insert(key, item->release());
+}
+
 // A transaction may have changed the deadline. It logs the note separately.
 void ApplyStagedPublish(Call& call) {
   const storage::HashedKey key = call.Hash(call.args[1]);

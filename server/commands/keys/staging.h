@@ -4,6 +4,7 @@
 //   staged.add      name offset size bytes       Offset 0 begins the value; see StagedValue::Begin.
 //   staged.drop     name
 //   staged.publish  key name [deadline access]
+//   staged.row      row value                    Puts one of its rows into the ledger, from a base.
 #pragma once
 
 #include "server/call/command.h"
@@ -15,6 +16,7 @@ void RestoreFinish(Call& call);
 void ApplyStagedAdd(Call& call);
 void ApplyStagedDrop(Call& call);
 void ApplyStagedPublish(Call& call);
+void ApplyStagedRow(Call& call);
 
 // No undo log covers a staged value, so scripts and transactions cannot change one.
 inline constexpr Flags kStagingCommand = kWrite | kDangerous | kNoScript | kNoMulti;
@@ -33,6 +35,8 @@ inline constexpr Command kStagingCommands[] = {
      "generic", "", "Internal: deletes a staged value"},
     {"staged.publish", -3, kStagingEffect | Verb::kStoreStaged, {1, 1, 1}, ApplyStagedPublish,
      nullptr, "generic", "", "Internal: gives a staged value to its key"},
+    {"staged.row", 3, kStagingEffect | kGrows | Verb::kStage, {}, ApplyStagedRow, nullptr,
+     "generic", "", "Internal: restores a part of a staged value"},
 };
 // clang-format on
 

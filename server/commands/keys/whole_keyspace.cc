@@ -1,8 +1,11 @@
 #include "server/commands/keys/whole_keyspace.h"
 
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/ascii.h"
+#include "discovery/home_keys.h"
 #include "server/call/call.h"
 #include "server/call/errors.h"
 #include "server/call/numbers.h"
@@ -99,6 +102,24 @@ void FlushAll(Call& call) {
   call.keyspace().ClearAll();
   call.LogAsIs();
   call.reply.Ok();
+}
+
+void ApplyPartialFlush(Call& call) {
+  constexpr size_t kKeysAtOnce = 1000;
+  const std::optional<discovery::KeySet> keys = discovery::KeySet::Parse(call.args[1]);
+  const std::optional<int64_t> only = ParseInteger(call.args.back());
+  if (!keys || (call.args.size() > 2 && !only)) return call.reply.Error(kSyntaxError);
+  for (const int index : std::vector<int>(std::from_range, call.keyspace().databases_in_use())) {
+    if (call.args.size() > 2 && index != *only) continue;
+    uint64_t cursor = 0;
+    do {
+      std::vector<std::string> names;
+      cursor = call.db(index).Scan(cursor, kKeysAtOnce, [&](const storage::ItemHead& item) {
+        if (keys->ContainsKey(item.key())) names.emplace_back(item.key());
+      });
+      for (const std::string& name : names) call.db(index).Delete(call.Hash(name));
+    } while (cursor != 0);
+  }
 }
 
 std::string DescribeDatabases(const storage::Keyspace& keyspace, int64_t now_ms) {

@@ -15,6 +15,9 @@ void Scan(Call& call);
 void RandomKey(Call& call);
 void FlushDb(Call& call);
 void FlushAll(Call& call);
+// keys.flush set [database]: the effect of a flush in another cluster, whose partition had only the
+// keys of that KeySet.
+void ApplyPartialFlush(Call& call);
 
 // clang-format off
 inline constexpr Command kWholeKeyspaceCommands[] = {
@@ -30,6 +33,8 @@ inline constexpr Command kWholeKeyspaceCommands[] = {
      "server", "1.0.0", "Empties the current database"},
     {"flushall", -1, kWrite | kAllKeys | kDangerous | Verb::kFlushAll, {}, FlushAll, nullptr,
      "server", "1.0.0", "Empties every database"},
+    {"keys.flush", -2, kWrite | kAllKeys | kInternal | kOwnEffect, {}, ApplyPartialFlush, nullptr,
+     "server", "", "Internal: deletes the keys of some slots"},
 };
 // clang-format on
 

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <span>
 #include <string>
@@ -17,7 +16,7 @@
 
 #include "discovery/home_keys.h"
 #include "server/call/command.h"
-#include "server/transfer/changes/logged_change.h"
+#include "server/transfer/changes/change_effects.h"
 #include "server/transfer/redis/base_mark.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/keyspace/note.h"
@@ -27,7 +26,7 @@ namespace server {
 
 class ChangedKeys {
  public:
-  using Status = std::expected<void, std::string>;
+  using Status = ChangeStatus;
   enum class Fate { kUnchanged, kChanged, kFlushed };
 
   Status Survey(const LoggedChange& change);
@@ -44,7 +43,7 @@ class ChangedKeys {
   static constexpr int kAllDatabases = -1;
 
   Status Run(const Command& command, Effect effect, int database, int64_t now_ms);
-  Status ApplyToSome(const Command& command, Effect effect, int database, std::string_view keys);
+  Status SwapSome(Effect effect, std::string_view text);  // `text` is a KeySet.
   std::vector<std::string> NamesIn(int database, const discovery::KeySet& keys) const;
 
   storage::Keyspace keyspace_{/*hash_seed=*/0};

@@ -7,11 +7,11 @@
 
 #include "base/field_codec.h"
 #include "base/function_ref.h"
+#include "server/transfer/changes/base_walk.h"
 #include "server/transfer/changes/changed_keys.h"
 #include "server/transfer/changes/cut.h"
 #include "server/transfer/redis/rdb_format.h"
 #include "server/transfer/redis/rdb_output.h"
-#include "server/transfer/redis/rdb_walker.h"
 
 namespace server {
 namespace {
@@ -22,17 +22,6 @@ using MomentStatus = std::expected<void, MomentFailure>;
 std::unexpected<MomentFailure> FailMoment(Cause cause, std::string what) {
   return std::unexpected(MomentFailure{cause, std::move(what)});
 }
-
-// A walker with all that it refers to.
-struct BaseWalk {
-  explicit BaseWalk(const storage::File& file) : input(file, progress) {}
-
-  LoadProgress progress;
-  FileInput input;
-  const LoadOptions options{.memory = base::kUnlimitedMemory};
-  std::vector<std::string> warnings;
-  RdbWalker walker{input, options, warnings};
-};
 
 class MomentWriter {
  public:

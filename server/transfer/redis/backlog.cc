@@ -52,7 +52,8 @@ EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& nam
     if (!borrows && (database == kMarkerDatabase || IsReceipt(effect.args))) continue;
     const Command* row = FindCommand(effect.args[0]);
     const Flags flags = row != nullptr ? row->flags : 0;
-    if (borrows || (row != nullptr && row->verb() == Verb::kStoreStaged)) {
+    const bool flushes_some = (flags & kOwnEffect) != 0 && (flags & kAllKeys) != 0;
+    if (borrows || flushes_some || (row != nullptr && row->verb() == Verb::kStoreStaged)) {
       out.resize(begin);  // Replicas must not see a part of the entry.
       return EntryScope::kStaged;
     }

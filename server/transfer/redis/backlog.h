@@ -28,7 +28,7 @@ namespace server {
 enum class EntryScope {
   kKeys,
   kDatabases,  // It contains FLUSHALL, FLUSHDB or SWAPDB.
-  kStaged,     // It stores a value whose bytes are in earlier entries.
+  kStaged,     // It stores a value whose bytes are in earlier entries, or flushes some slots.
 };
 
 EntryScope AppendEntryCommands(const raft::Entry& entry, const CommandNames& names,

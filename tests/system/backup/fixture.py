@@ -5,11 +5,14 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
+from collections.abc import Callable
 from typing import Any
 
 from loomtools import deployment, resp, server
 from loomtools.deployment import Deployment
+from loomtools.wait import wait_until
 
 WAIT_SECONDS = 240
 ELECTING = (*deployment.ELECTING, "--cluster-election-wait", "20000")
@@ -39,6 +42,9 @@ class Backups(unittest.TestCase):
         node: server.Server = self.enterContext(running(1, *arguments)).servers[0]
         return node
 
+    def until(self, condition: Callable[[], object], what: str) -> None:
+        wait_until(condition, WAIT_SECONDS, what)
+
     def run_admin(self, node: server.Server, *arguments: object,
                   given: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         return subprocess.run(admin(node, *arguments), input=given, capture_output=True, timeout=WAIT_SECONDS,
@@ -53,3 +59,30 @@ class Backups(unittest.TestCase):
         ended = self.run_admin(node, *arguments)
         self.assertIn(ended.returncode, (1, 2), ended.stderr)
         self.assertRegex(ended.stderr.decode(), message)
+
+
+class Job:
+    """A command of loomcache-admin that keeps running, with its log."""
+
+    def __init__(self, test: Backups, node: server.Server, *arguments: object) -> None:
+        self.test = test
+        self.log_path = test.folder / f"{time.monotonic_ns()}.log"
+        with self.log_path.open("w") as log:
+            self.process = subprocess.Popen(admin(node, *arguments), stderr=log)
+        test.addCleanup(self.kill)
+
+    def log(self) -> str:
+        return self.log_path.read_text()
+
+    def await_log(self, text: str, count: int = 1) -> None:
+        self.test.until(lambda: self.log().count(text) >= count or self.process.poll() is not None,
+                        f"the log says {text}")
+        self.test.assertGreaterEqual(self.log().count(text), count, self.log())
+
+    def stop(self) -> None:
+        self.process.terminate()
+        self.test.assertEqual(self.process.wait(WAIT_SECONDS), 0, self.log())
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()

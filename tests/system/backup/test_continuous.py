@@ -5,7 +5,6 @@ import datetime
 import pathlib
 import re
 import shutil
-import subprocess
 import time
 import unittest
 
@@ -19,25 +18,13 @@ LIBRARY = "#!lua name=shop\nredis.register_function('hello', function() return '
 LOGGED = ("--appendonly", "yes")
 
 
-class Follower:
-    """loomcache-admin backup --continuous, with its log."""
+class Follower(fixture.Job):
+    """loomcache-admin backup --continuous."""
 
     def __init__(self, test: fixture.Backups, node: Server, *options: object, folder: object = None) -> None:
-        self.test, self.node = test, node
+        self.node = node
         self.folder = pathlib.Path(str(folder or test.folder / "backups"))
-        self.log_path = test.folder / f"{time.monotonic_ns()}.log"
-        with self.log_path.open("w") as log:
-            self.process = subprocess.Popen(fixture.admin(node, "backup", "--continuous", "--into", self.folder,
-                                                          "--interval", 1, *options), stderr=log)
-        test.addCleanup(self.kill)
-
-    def log(self) -> str:
-        return self.log_path.read_text()
-
-    def await_log(self, text: str, count: int = 1) -> None:
-        wait_until(lambda: self.log().count(text) >= count or self.process.poll() is not None, fixture.WAIT_SECONDS,
-                   f"the log says {text}")
-        self.test.assertGreaterEqual(self.log().count(text), count, self.log())
+        super().__init__(test, node, "backup", "--continuous", "--into", self.folder, "--interval", 1, *options)
 
     def pieces(self, suffix: str) -> list[pathlib.Path]:
         return sorted(self.folder.glob(f"*{suffix}"))
@@ -46,14 +33,6 @@ class Follower:
         wanted = re.sub("[-:]", "", moment).replace(" ", "T")
         wait_until(lambda: any(piece.name.split("-")[-1] > wanted for piece in self.pieces(".changes")),
                    fixture.WAIT_SECONDS, f"the backup reaches {moment}")
-
-    def stop(self) -> None:
-        self.process.terminate()
-        self.test.assertEqual(self.process.wait(fixture.WAIT_SECONDS), 0, self.log())
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
 
 
 def digests(node: Server) -> dict[tuple[int, bytes], object]:
@@ -66,6 +45,15 @@ def digests(node: Server) -> dict[tuple[int, bytes], object]:
                 found[database, key] = (client.call("DUMP.DIGEST", key), client.call("PEXPIRETIME", key),
                                         sorted(client.call("CACHE.TAGS", key)))
     return found
+
+
+def write_all_types(client: resp.Connection, name: str) -> None:
+    client.call_all([
+        ("SET", f"{name}:string", "a", "EX", 100000), ("RPUSH", f"{name}:list", "c", "a", "b"),
+        ("HSETEX", f"{name}:hash", "EX", 100000, "FIELDS", 1, "f", "v"), ("SADD", f"{name}:set", 1, 2, 3),
+        ("ZADD", f"{name}:zset", 1, "a"), ("XADD", f"{name}:stream", "*", "f", "v"),
+        ("XGROUP", "CREATE", f"{name}:stream", "g", 0), ("JSON.SET", f"{name}:json", "$", '{"n":1}'),
+        ("BF.ADD", f"{name}:bloom", "a"), ("CACHE.SET", f"{name}:tagged", "v", "EX", 100000, "TAGS", 1, name)])
 
 
 class Continuous(fixture.Backups):
@@ -91,22 +79,14 @@ class Continuous(fixture.Backups):
         self.succeeds(target, "restore", "--latest", follower.folder, "--until", moment, *options)
         return target
 
-    def write_all_types(self, client: resp.Connection, name: str) -> None:
-        client.call_all([
-            ("SET", f"{name}:string", "a", "EX", 100000), ("RPUSH", f"{name}:list", "c", "a", "b"),
-            ("HSETEX", f"{name}:hash", "EX", 100000, "FIELDS", 1, "f", "v"), ("SADD", f"{name}:set", 1, 2, 3),
-            ("ZADD", f"{name}:zset", 1, "a"), ("XADD", f"{name}:stream", "*", "f", "v"),
-            ("XGROUP", "CREATE", f"{name}:stream", "g", 0), ("JSON.SET", f"{name}:json", "$", '{"n":1}'),
-            ("BF.ADD", f"{name}:bloom", "a"), ("CACHE.SET", f"{name}:tagged", "v", "EX", 100000, "TAGS", 1, name)])
-
     def test_the_moment_before_a_flush_has_every_value_user_function_and_index(self) -> None:
         source = self.single(*LOGGED)
         with resp.Connection(source.port, timeout=fixture.WAIT_SECONDS) as client:
-            self.write_all_types(client, "unchanged")
-            self.write_all_types(client, "old")
+            write_all_types(client, "unchanged")
+            write_all_types(client, "old")
             client.call("SET", "large", b"x" * (20 << 20))
             follower = self.follow(source)
-            self.write_all_types(client, "new")
+            write_all_types(client, "new")
             client.call_all([
                 ("APPEND", "old:string", "b"), ("SPOP", "old:set"), ("LMOVE", "old:list", "new:list", "LEFT", "LEFT"),
                 ("RENAME", "old:tagged", "renamed"), ("MOVE", "old:zset", 1), ("JSON.NUMINCRBY", "old:json", "$.n", 1),
@@ -333,6 +313,7 @@ class Continuous(fixture.Backups):
                 transfers.wait_for_more()
                 moments.append(self.mark(follower))
             transfers.stop()
+            node.call("SWAPDB", 0, 1, timeout=60)
             expected = digests(node)
             node.call("EVAL", "return redis.call('FLUSHALL')", 0, timeout=60)
             after = self.mark(follower)
