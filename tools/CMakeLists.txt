@@ -3,7 +3,7 @@
 loom_library(loom_inspector SOURCES inspector/*.cc EXCLUDE "/main.cc$" LINK loom_storage nlohmann_json::nlohmann_json)
 loom_program(loomcache_inspect SOURCES inspector/main.cc LINK loom_inspector loom_admin_frame CLI11::CLI11)
 set_target_properties(loomcache_inspect PROPERTIES OUTPUT_NAME loomcache-inspect)
-foreach(folder client copier backup administration packaging)
+foreach(folder client copier backup standby administration packaging)
   add_subdirectory(${folder})
 endforeach()
 

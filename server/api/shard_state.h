@@ -25,6 +25,7 @@
 #include "server/call/command_names.h"
 #include "server/call/protocol_version.h"
 #include "server/partition/execution/iteration_time.h"
+#include "server/partition/execution/standby_record.h"
 #include "server/platform/acl/users.h"
 #include "server/scripting/run.h"
 
@@ -40,6 +41,9 @@ struct NodeCounters {
   std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
   std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.
+  // From the StandbyRecord of this node's replica, if it has one.
+  std::atomic<StandbyState> standby_state = StandbyState::kNever;
+  std::atomic<base::Stamp> standby_until = 0;
   // While memory is short, one half-read request may grow. Several could wait for each other.
   std::atomic<bool> request_has_priority = false;
   std::atomic<uint64_t> upload_turn_ends_ms = 0;  // See Upload::TakeTurn.

@@ -101,6 +101,10 @@ inline constexpr Command kSlotChunk = {
 inline constexpr Command kChangesStep = {
     "changes.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
+// Carries a StandbyStep.
+inline constexpr Command kStandbyStep = {
+    "standby.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
 }
@@ -117,7 +121,7 @@ inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
         &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable,
-        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep}) {
+        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep, &kStandbyStep}) {
     if (command->name == name) return command;
   }
   return nullptr;

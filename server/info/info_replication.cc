@@ -1,6 +1,7 @@
 // INFO replication. The fields and their order are those of Redis 8.0.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 
@@ -61,6 +62,15 @@ void AddRedisRole(const InfoParts& parts, InfoSection& section) {
   AddReplicaLines("slave", status, section);
 }
 
+void AddStandby(const ShardState& state, InfoSection& section) {
+  const StandbyState standby = state.counters.standby_state;
+  if (!IsStandby(standby)) return;
+  const auto until_ms = static_cast<int64_t>(state.counters.standby_until / 1000);
+  section.Add("standby_state", WordOf(standby));
+  section.Add("standby_lag_ms",
+              until_ms == 0 ? -1 : std::max<int64_t>(state.time.wall_ms - until_ms, 0));
+}
+
 }  // namespace
 
 std::string ReplicationSection(const InfoParts& parts) {
@@ -86,6 +96,7 @@ std::string ReplicationSection(const InfoParts& parts) {
   const bool streams = !status.id.empty();
   if (!parts.caller.settings().master_service.empty())
     section.Add("master_service_status", parts.node.master_service_failing ? "err" : "ok");
+  AddStandby(parts.caller.services().state, section);
   section.Add("master_failover_state", "no-failover");
   if (!shows_raft) section.Add("master_replid", id.empty() ? parts.node.id : id);
   section.Add("master_replid2", promoted ? status.previous_id : std::string(40, '0'));

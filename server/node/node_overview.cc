@@ -257,6 +257,8 @@ overview::NodeFacts NodeOverview::ProcessFacts() const {
   facts.replicas_differ = shards.Sum(&ShardStats::verify_mismatches) != 0;
   facts.master_link_down =
       !settings.cluster_enabled && settings.replicaof && !shards.shared().counters.master_link_up;
+  facts.standby_state = std::to_underlying(shards.shared().counters.standby_state.load());
+  facts.standby_until_ms = shards.shared().counters.standby_until / 1000;
   facts.certificate_expires_s = static_cast<uint64_t>(summary.certificate_expires_s);
   facts.master_service_failing = summary.master_service_failing;
   return facts;

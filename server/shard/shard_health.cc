@@ -62,6 +62,12 @@ void ShardHealth::PublishStats() {
     stats.keyspace_misses.Add(counts.misses);
   }
   WatchLogGrowth(log_bytes);
+  if (loop_.group().IndexOf(0) == loop_.index()) {
+    const PartitionHost* first = hosts_.Find(0);
+    const StandbyRecord record = first ? StandbyRecordOf(first->keyspace()) : StandbyRecord();
+    loop_.shared().counters.standby_until = record.until;
+    loop_.shared().counters.standby_state = record.state;
+  }
   stats.cpu_micros.Set(base::ReadThreadCpuMicros());
   stats.keyspace_bytes.Set(bytes);
   stats.entries_to_apply.Set(to_apply);

@@ -11,6 +11,7 @@
 #include "tools/administration/keys.h"
 #include "tools/administration/reports.h"
 #include "tools/backup/subcommands.h"
+#include "tools/standby/subcommands.h"
 
 namespace administration {
 namespace {
@@ -18,7 +19,7 @@ namespace {
 std::vector<Subcommand> AllCommands() {
   std::vector<Subcommand> commands;
   for (const auto rows : {ReportCommands(), ActivityCommands(), ChangeCommands(), KeyCommands(),
-                          backup::Subcommands()}) {
+                          backup::Subcommands(), standby::Subcommands()}) {
     commands.insert(commands.end(), rows.begin(), rows.end());
   }
   return commands;

@@ -43,6 +43,12 @@ std::string Totals(Field status) {
     text += ", continuous backup until " +
             Duration(now_ms - std::min(each["until-ms"].number(), now_ms)) + " ago";
   }
+  if (const Field standby = cluster["standby"]; standby["state"].text() == "following") {
+    text += ", standby " + Duration(now_ms - std::min(standby["until-ms"].number(), now_ms)) +
+            " behind";
+  } else if (standby.known()) {
+    text += ", standby: " + standby["state"].text();
+  }
   return Printable(text) + "\n";
 }
 

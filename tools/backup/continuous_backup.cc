@@ -19,7 +19,6 @@
 #include "tools/backup/download.h"
 #include "tools/backup/piece_files.h"
 #include "tools/backup/setup.h"
-#include "tools/copier/indexes.h"
 #include "tools/copier/servers.h"
 
 namespace backup {
@@ -53,21 +52,6 @@ Result<Schedule> ScheduleOf(const administration::Arguments& arguments) {
   if (!count || *count == 0 || !units.contains(keep.back()))
     return Fail("--keep-for takes a number and s, m, h or d, such as 36h or 7d", kUsage);
   return Schedule{static_cast<uint64_t>(*interval_s) * 1000, *count * units.at(keep.back())};
-}
-
-client::Result<server::StampedDefinitions> ReadDefinitions(
-    client::Connection& node, const administration::Arguments& arguments) {
-  server::StampedDefinitions definitions;
-  if (const auto read = ReadSetup(node, arguments, definitions.fields); !read)
-    return std::unexpected(read.error());
-  const auto libraries = node.Call({"FUNCTION", "LIST", "WITHCODE"});
-  if (!libraries) return std::unexpected(libraries.error());
-  for (const client::Reply& library : libraries->elements)
-    definitions.libraries.push_back(library.Get("library_code").text);
-  const auto indexes = node.Call({"FT._LIST", "DEFINITIONS"});
-  if (!indexes) return std::unexpected(indexes.error());
-  definitions.indexes = copier::CommandsIn(*indexes);
-  return definitions;
 }
 
 class ContinuousBackup {
@@ -179,7 +163,7 @@ class ContinuousBackup {
       auto read = ReadDefinitions(*node_, context_.arguments);
       if (!read) {
         return Failed(read.error(), "read the users, settings, functions and indexes",
-                      "+function|list +ft._list " + std::string(kSetupRights));
+                      std::string(kDefinitionRights));
       }
       defined_ms_ = base::ReadAwakeMs();
       if (records_definitions || *read != definitions_) definitions = std::move(*read);
@@ -221,6 +205,7 @@ class ContinuousBackup {
     is_final_ = IsFinal(error) ||
                 (!merger_ && error.what.starts_with("ERR") && error.code == client::Code::kRefused);
     node_.reset();
+    context_.connector.PreferNext();
     if (base_) base_->OnReadFailed(merger_->progress().until);
     return FailureToDo(step, error, rights);
   }

@@ -284,10 +284,8 @@ class Restoration {
   Status Load() {
     std::vector<client::Words> first;
     std::vector<client::Words> last;
-    for (const client::Words& set : settings_.commands) {
-      const bool is_limit = set[2] == "proto-max-bulk-len" || set[2].ends_with("-buffer-limit");
-      (is_limit ? last : first).push_back(set);
-    }
+    for (const client::Words& set : settings_.commands)
+      (LimitsSizes(set) ? last : first).push_back(set);
     last.insert(last.end(), users_.commands.begin(), users_.commands.end());
     for (const std::string& code : source_.libraries)
       first.push_back({"FUNCTION", "LOAD", "REPLACE", code});

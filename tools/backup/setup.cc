@@ -4,12 +4,14 @@
 
 #include "server/platform/config/config.h"
 #include "server/platform/config/machine_settings.h"
+#include "tools/copier/indexes.h"
 
 namespace backup {
 namespace {
 
-// These depend on the number of copies.
-constexpr std::string_view kSettingsOfCopies[] = {"min-replicas-to-write", "min-replicas-max-lag"};
+// These depend on the number of copies, or on the network.
+constexpr std::string_view kSettingsOfSite[] = {"min-replicas-to-write", "min-replicas-max-lag",
+                                                "proxy-protocol-from"};
 
 client::Words WordsOf(std::string_view line) {
   client::Words words;
@@ -50,7 +52,7 @@ client::Status ReadUsers(client::Connection& node, Fields& fields) {
   return {};
 }
 
-client::Status ReadSettings(client::Connection& node, Fields& fields) {
+client::Status ReadSettings(client::Connection& node, Fields& fields, Defaults wanted) {
   // CONFIG GET would need a right that also shows passwords.
   const auto setup = node.Call({"OVERVIEW", "SETUP"});
   if (!setup) return std::unexpected(setup.error());
@@ -60,7 +62,8 @@ client::Status ReadSettings(client::Connection& node, Fields& fields) {
   for (const server::Setting& setting : server::AllSettings()) {
     const client::Reply& value = values.Get(setting.name);
     if (setting.when != server::When::kShared || value.is_null()) continue;
-    if (value.text == server::FormatValue(setting, defaults->settings())) continue;
+    const bool is_default = value.text == server::FormatValue(setting, defaults->settings());
+    if (is_default && wanted == Defaults::kLeftOut) continue;
     fields.emplace_back(kSettingField, std::string(setting.name) + " " + value.text);
   }
   return {};
@@ -69,10 +72,25 @@ client::Status ReadSettings(client::Connection& node, Fields& fields) {
 }  // namespace
 
 client::Status ReadSetup(client::Connection& node, const administration::Arguments& arguments,
-                         Fields& fields) {
+                         Fields& fields, Defaults defaults) {
   client::Status status;
   if (!arguments.Has("no-users")) status = ReadUsers(node, fields);
-  return status && !arguments.Has("no-settings") ? ReadSettings(node, fields) : status;
+  return status && !arguments.Has("no-settings") ? ReadSettings(node, fields, defaults) : status;
+}
+
+client::Result<server::StampedDefinitions> ReadDefinitions(
+    client::Connection& node, const administration::Arguments& arguments, Defaults defaults) {
+  server::StampedDefinitions definitions;
+  if (const auto read = ReadSetup(node, arguments, definitions.fields, defaults); !read)
+    return std::unexpected(read.error());
+  const auto libraries = node.Call({"FUNCTION", "LIST", "WITHCODE"});
+  if (!libraries) return std::unexpected(libraries.error());
+  for (const client::Reply& library : libraries->elements)
+    definitions.libraries.push_back(library.Get("library_code").text);
+  const auto indexes = node.Call({"FT._LIST", "DEFINITIONS"});
+  if (!indexes) return std::unexpected(indexes.error());
+  definitions.indexes = copier::CommandsIn(*indexes);
+  return definitions;
 }
 
 SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target) {
@@ -108,6 +126,19 @@ SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target) {
   return plan;
 }
 
+bool LimitsSizes(const client::Words& set) {
+  return set[2] == "proto-max-bulk-len" || set[2].ends_with("-buffer-limit");
+}
+
+std::vector<std::string> UserNamesIn(const Fields& fields) {
+  std::vector<std::string> names;
+  for (const auto& [field, line] : fields) {
+    if (const client::Words words = WordsOf(line); field == kUserField && words.size() >= 2)
+      names.push_back(words[1]);
+  }
+  return names;
+}
+
 // The file may come from anywhere, so only shared settings are accepted. They name no files.
 SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present) {
   SetupPlan plan;
@@ -118,7 +149,7 @@ SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& p
     if (setting == nullptr || setting->when != server::When::kShared) {
       plan.notes.push_back("Not set, because it is no shared setting of this version: " + line);
     } else if (server::IsClusterSetting(*setting) || server::DescribesMachine(setting->name) ||
-               std::ranges::count(kSettingsOfCopies, setting->name) > 0) {
+               std::ranges::count(kSettingsOfSite, setting->name) > 0) {
       plan.notes.push_back("Not set, because it describes the old machines: " + line +
                            (line.ends_with(' ') ? "\"\"" : ""));
     } else if (AllHave(present, setting->name, line.substr(space + 1))) {

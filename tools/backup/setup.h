@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/transfer/changes/segment.h"
 #include "tools/administration/frame/arguments.h"
 #include "tools/backup/rdb_relay.h"
 #include "tools/client/connection.h"
@@ -17,11 +18,22 @@ namespace backup {
 inline constexpr std::string_view kUserField = "loomcache-user";
 inline constexpr std::string_view kSettingField = "loomcache-setting";
 
+enum class Defaults { kLeftOut, kIncluded };  // Settings that have their default value.
+
 // Appends those that the command line does not leave out.
 client::Status ReadSetup(client::Connection& node, const administration::Arguments& arguments,
-                         Fields& fields);
+                         Fields& fields, Defaults defaults = Defaults::kLeftOut);
 inline constexpr std::string_view kSetupRights =
     "+acl|list +overview, or use --no-users and --no-settings";
+
+// The same with the functions and indexes, and without a stamp.
+client::Result<server::StampedDefinitions> ReadDefinitions(
+    client::Connection& node, const administration::Arguments& arguments,
+    Defaults defaults = Defaults::kLeftOut);
+inline constexpr std::string_view kDefinitionRights =
+    "+function|list +ft._list +acl|list +overview, or use --no-users and --no-settings";
+
+std::vector<std::string> UserNamesIn(const Fields& fields);
 
 // What a restore sends, and what it tells its user about the rest.
 struct SetupPlan {
@@ -40,5 +52,7 @@ struct TargetUsers {
 SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target);
 // `present` has the settings of each master. It is empty if they cannot be read.
 SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present);
+// Whether this command of such a plan could make the target refuse a large value.
+bool LimitsSizes(const client::Words& set);
 
 }  // namespace backup

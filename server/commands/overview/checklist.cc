@@ -84,7 +84,8 @@ std::vector<Finding> ChecklistOf(const Status& status) {
                     std::string(item.text) + " " + ListOfNodes(status, nodes) + ".",
                     std::string(item.remedy), nodes});
   }
-  if (status.is_cache || !status.cluster.continuous_backups.empty()) return open;
+  if (status.is_cache || IsStandby(status.standby) || !status.cluster.continuous_backups.empty())
+    return open;
   constexpr const char* kRemedy = "Run loomcache-admin backup --continuous, and try a restore.";
   if (status.cluster.backup) {
     open.push_back({"no-continuous-backup", Severity::kWarning,

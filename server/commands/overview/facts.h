@@ -108,6 +108,8 @@ struct NodeFacts {
   uint64_t time_ms = 0;
   bool master_service_failing = false;
   BusyFacts busy;
+  uint64_t standby_state = 0;  // A StandbyState.
+  uint64_t standby_until_ms = 0;
 
   static auto Fields(auto& self) {
     return std::tie(
@@ -118,7 +120,8 @@ struct NodeFacts {
         self.certificate_expires_s, self.replicas, self.memory_limit_bytes, self.why_unready,
         self.tasks, self.data_does_not_fit, self.unreadable_keys, self.tiering,
         self.tiering_limit_bytes, self.hits, self.misses, self.disk_hits, self.common_settings,
-        self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing, self.busy);
+        self.lacks_password, self.time_ms, base::kMayEnd, self.master_service_failing, self.busy,
+        self.standby_state, self.standby_until_ms);
   }
 };
 

@@ -417,9 +417,31 @@ void AddClusterFindings(const Status& status, std::vector<Finding>& findings) {
     findings.push_back({"flushed", Severity::kInfo, "A client flushed keys " + when + ".",
                         "Run loomcache-admin audit to see who did."});
   }
-  if (!cluster.backup && !status.is_cache) {
+  if (!cluster.backup && !status.is_cache && !IsStandby(status.standby)) {
     findings.push_back({"no-backup", Severity::kInfo, "No backup has been recorded.",
                         "Run loomcache-admin backup FILE."});
+  }
+}
+
+void AddStandbyFinding(const Status& status, std::vector<Finding>& findings) {
+  constexpr uint64_t kLagMsMax = 10'000;
+  const std::string lack = "lacks the last " + Counted(status.standby_lag_ms() / 1000, "second");
+  if (status.standby == StandbyState::kHeld) {
+    findings.push_back({"standby-held", Severity::kCritical,
+                        "Writes are refused, because a switchover or rejoin has not finished.",
+                        "Run that command again, or loomcache-admin promote."});
+  } else if (status.standby == StandbyState::kLoading) {
+    findings.push_back({"standby-loading", Severity::kWarning,
+                        "This standby serves no keys until it has loaded a full copy.",
+                        "Keep loomcache-admin follow running, and read its log."});
+  } else if (status.standby == StandbyState::kGap) {
+    findings.push_back({"standby-gap", Severity::kWarning,
+                        "This standby needs a full copy of its source" +
+                            (status.standby_until_ms == 0 ? "." : ", and " + lack + "."),
+                        "Read the log of loomcache-admin follow."});
+  } else if (status.standby == StandbyState::kFollowing && status.standby_lag_ms() > kLagMsMax) {
+    findings.push_back({"standby-behind", Severity::kWarning, "This standby " + lack + ".",
+                        "Check its source, and read the log of loomcache-admin follow."});
   }
 }
 
@@ -451,6 +473,7 @@ std::vector<Finding> FindingsOf(const Status& status) {
   AddNodeFindings(status, findings);
   AddPartitionFindings(status, findings);
   AddZoneFindings(status, findings);
+  AddStandbyFinding(status, findings);
   AddClusterFindings(status, findings);
   if (std::optional<Finding> finding = FindDifferentSetting(status))
     findings.push_back(std::move(*finding));
@@ -470,6 +493,7 @@ std::string SummaryOf(const Status& status, const std::vector<Finding>& findings
     const std::string flushed = status.cluster.losses.tolerated.empty() ? WhenFlushed(status) : "";
     return verdict + (status.clustered ? Counted(nodes, "node") : "the server") +
            (nodes == 1 ? " holds " : " hold ") + Counted(status.keys, "key") +
+           (IsStandby(status.standby) ? " as a standby" : "") +
            (flushed.empty() ? "." : ", after a flush " + flushed + ".");
   }
   const Finding& worst = findings.front();

@@ -85,6 +85,18 @@ void AddPartition(const PartitionPlacement& placement, bool has_slots, const Nod
   status.data_bytes += row.newest->bytes;
 }
 
+void FindStandbyState(Status& status) {
+  uint64_t applied = 0;
+  for (const NodeRow& node : status.nodes) {
+    const ReplicaFacts* replica = LoadedReplica(node, /*partition=*/0);
+    if (replica == nullptr || replica->applied < applied) continue;
+    applied = replica->applied;
+    const uint64_t last = std::to_underlying(StandbyState::kGap);
+    status.standby = static_cast<StandbyState>(std::min(node.facts->standby_state, last));
+    status.standby_until_ms = node.facts->standby_until_ms;
+  }
+}
+
 }  // namespace
 
 Status StatusOf(const Topology& topology, ClusterFacts cluster,
@@ -108,6 +120,7 @@ Status StatusOf(const Topology& topology, ClusterFacts cluster,
     status.self = self->second;
   for (uint32_t id = 0; id < topology.partitions.size(); ++id)
     AddPartition(topology.partitions[id], !topology.map.SlotsOf(id).empty(), indexes, status);
+  FindStandbyState(status);
   size_t voters = 0;
   for (const raft::NodeId voter : topology.control.replicas) {
     const auto index = indexes.find(voter);

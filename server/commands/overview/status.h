@@ -1,6 +1,7 @@
 // The state of the whole cluster, and what is wrong with it. These functions are pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "server/api/topology.h"
 #include "server/commands/overview/facts.h"
+#include "server/partition/execution/standby_record.h"
 
 namespace server::overview {
 
@@ -63,6 +65,10 @@ struct Status {
   std::vector<PartitionRow> partitions;
   uint64_t keys = 0;  // Each key counts once, here and below.
   uint64_t data_bytes = 0;
+  StandbyState standby = StandbyState::kNever;  // On the replica that has applied the most.
+  uint64_t standby_until_ms = 0;
+
+  uint64_t standby_lag_ms() const { return now_ms - std::min(now_ms, standby_until_ms); }
 };
 
 // `reports` are those of the nodes that have answered. It leaves `now_ms`, `is_cache` and

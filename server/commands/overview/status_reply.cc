@@ -65,6 +65,13 @@ void WriteCluster(const Status& status, const Topology& topology, const Settings
   map.Number("heals-with-misses", status.heals_with_misses ? 1 : 0);
   map.Text("healing", WordOf(cluster.healing.state));
   WriteRebalancing(cluster, map.Key("rebalancing"));
+  if (IsStandby(status.standby)) {
+    MapReply standby(map.Key("standby"));
+    standby.Text("state", WordOf(status.standby));
+    standby.Number("until-ms", status.standby_until_ms);
+  } else {
+    map.Key("standby").Null();
+  }
   resp::Writer& list = map.Key("continuous-backups");
   list.Array(cluster.continuous_backups.size());
   for (const ContinuousBackup& each : cluster.continuous_backups) {

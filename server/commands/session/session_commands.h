@@ -22,6 +22,7 @@
 #include "server/commands/session/session_replication.h"
 #include "server/commands/session/session_server.h"
 #include "server/commands/session/session_transaction.h"
+#include "server/commands/standby.h"
 
 namespace server::commands {
 
@@ -41,7 +42,7 @@ inline constexpr auto kSessionRows =
              kServerCommands, kConfigCommands, kPubSubCommands, kMemoryCommands, kSlowLogCommands,
              kLatencyCommands, kReplacedCommands, kReplicationCommands, kClusterCommands,
              kSentinelCommands, kKeyReportCommands, kOverviewCommands, kUnreadableCommands,
-             kKeyPatternCommands, kChangesCommands);
+             kKeyPatternCommands, kChangesCommands, kStandbyCommands);
 
 inline constexpr std::span<const Command> kSessionCommands = kSessionRows;
 

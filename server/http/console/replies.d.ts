@@ -28,6 +28,7 @@ interface Status {
     mode: string; view: string | null; 'protocol-version': number;
     self: number; 'http-tls': number; 'replication-factor': number; partitions: number; keys: number; 'data-bytes': number;
     rebalancing: { active: number; 'replicas-to-move': number; 'slot-moves': number; waiting: Bytes | null };
+    standby: { state: string; 'until-ms': number } | null;
     'continuous-backups': { name: string; 'until-ms': number }[];
     'last-backup': { 'time-ms': number; bytes: number } | null;
   };

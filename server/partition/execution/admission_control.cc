@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "server/call/peer_commands.h"
 #include "storage/keyspace/tiering/compressor.h"
 
 namespace server {
@@ -31,11 +32,18 @@ bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
          state.leader() != raft::kNobody;
 }
 
+// The step that loads the base, and the count of keys for INFO.
+bool RunsWithoutBase(const Command& command) {
+  return &command == &commands::kStandbyStep || &command == &commands::kDatabasesInfo;
+}
+
 }  // namespace
 
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
                                   bool nested) {
   if (!state_.started() || replacing_ || state_.has_unlogged_evictions())
+    return Admission::kLoading;
+  if (state_.standby_state() == StandbyState::kLoading && !RunsWithoutBase(command)) [[unlikely]]
     return Admission::kLoading;
   if (entry_.full() && !nested) [[unlikely]]
     entry_.Seal();
@@ -58,6 +66,8 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     return Admission::kNoLeader;
   if ((command.flags & kWrite) != 0) {
     if (!replica.CanPropose()) return Admission::kNoLeader;
+    if (state_.is_standby()) [[unlikely]]
+      return Admission::kReadOnly;
     if (writes_refused_ != Admission::kYes) [[unlikely]]
       return writes_refused_;
     if (replicas_min_ > 0 && ActiveReplicas(replica.core()) + redis_replicas_ < replicas_min_)

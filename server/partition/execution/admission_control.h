@@ -20,7 +20,7 @@ enum class Admission {
   kDiskError,         // -MISCONF: the log's disk is full.
   kCheckpointFailed,  // -MISCONF: stop-writes-on-bgsave-error.
   kFewReplicas,       // -NOREPLICAS: min-replicas-to-write.
-  kReadOnly,          // -READONLY: this server follows a Redis master.
+  kReadOnly,          // -READONLY: a standby, or a replica of a Redis.
 };
 
 class AdmissionControl {

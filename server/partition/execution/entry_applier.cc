@@ -125,6 +125,7 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
     }
     if (database == kMarkerDatabase && args[0] == kLedgerMarker) {
       ApplyLedgerMarker(args, state_.keyspace());
+      if (args[1] == kStandbyKey) state_.ReadStandbyState();
       continue;
     }
     if (database == kMarkerDatabase && args[0] == kSlotsMarker) {

@@ -386,7 +386,7 @@ void Execution::ExecuteForMaster(const Request& request, resp::Writer& reply,
   environment_.applying = false;
 }
 
-void Execution::ApplyEffect(const Request& effect) {
+bool Execution::ApplyEffect(const Request& effect) {
   const KeyUse use{*effect.command, effect.args, effect.database};
   const bool has_values = LoadValuesOf(use, state_.keyspace(), storage::kGrantedLoad).has_value();
   const Call::Environment applying{
@@ -394,15 +394,15 @@ void Execution::ApplyEffect(const Request& effect) {
   const uint16_t event_classes = notifier_.event_classes();
   notifier_.set_event_classes(0);
   running_ = &effect;
-  std::string unused;
-  resp::Writer nowhere(unused, 2);
+  std::string reply;
+  resp::Writer writer(reply, 2);
   Call call(
-      effect.args, nowhere, applying,
+      effect.args, writer, applying,
       {.keyspace = state_.keyspace(), .now_ms = state_.wall_ms(), .database = effect.database});
   if (has_values) {
     RunHandler(effect, call);
-    LogAsIs(effect.database);
-  } else {  // The transaction is decided, and the peers can apply it.
+    if (writer.FailureAt(0).empty()) LogAsIs(effect.database);
+  } else {  // It is decided, and the peers can apply it.
     LoseResultsOf(use, state_.keyspace());
     entry_.Add(effect.database, effect.args);
     wrote_ = true;
@@ -410,6 +410,7 @@ void Execution::ApplyEffect(const Request& effect) {
   AfterHandler(kWrite);
   running_ = nullptr;
   notifier_.set_event_classes(event_classes);
+  return writer.FailureAt(0).empty();
 }
 
 // A script that may span may name any key, and MayRun decides.

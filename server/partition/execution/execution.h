@@ -33,8 +33,9 @@ class Execution final : private CommandRunner, private EffectLog {
   // Runs a command of a Redis master. It needs no admission, and sees expired keys as the master
   // did. Only `memory` can refuse it.
   void ExecuteForMaster(const Request& request, resp::Writer& reply, base::BudgetRef memory);
-  // Applies and logs an effect that a coordinator has computed. It emits no keyspace events.
-  void ApplyEffect(const Request& effect);
+  // Applies and logs an effect of a coordinator, or of a standby's source. It emits no keyspace
+  // events. Returns false if the handler has failed.
+  bool ApplyEffect(const Request& effect);
   // Deletes the key if it has expired. Returns false if it is live or was already absent.
   bool ExpireIfDue(int database, std::string_view key);
   // In a cache, a damaged value is deleted instead, and that counts as a success.

@@ -44,6 +44,11 @@ std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& ke
   return item == nullptr ? std::string_view() : item->string();
 }
 
+bool IsKeyOfTransaction(std::string_view key) {
+  return key != kSlotRecordKey && key != kSlotPiecesKey && key != kReadersKey &&
+         key != kStandbyKey && !storage::StagedValue::OwnsKey(key);
+}
+
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
   const std::string_view bytes = LedgerBytesOf(base::EncodeFields(id), state_.keyspace());
   if (bytes.empty()) return std::nullopt;
@@ -53,8 +58,7 @@ std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {
 void Ledger::ForEach(base::FunctionRef<void(const TransactionId&, LedgerRecord)> visit) const {
   const storage::Database& records = state_.keyspace().database(storage::kLedgerDatabase);
   records.Scan(0, SIZE_MAX, [&](const storage::ItemHead& item) {
-    if (item.key() == kSlotRecordKey || item.key() == kSlotPiecesKey) return;
-    if (item.key() == kReadersKey || storage::StagedValue::OwnsKey(item.key())) return;
+    if (!IsKeyOfTransaction(item.key())) return;
     visit(DecodeStored<TransactionId>(item.key()), DecodeLedgerRecord(item.loaded().string()));
   });
 }

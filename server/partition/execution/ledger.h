@@ -60,6 +60,8 @@ class Ledger {
 // Returns the encoded record, or nothing if there is none. `key` is the encoded id.
 std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& keyspace);
 
+bool IsKeyOfTransaction(std::string_view key);  // The ledger has other records too.
+
 LedgerRecord DecodeLedgerRecord(std::string_view bytes);
 inline bool IsPreparedRecord(std::string_view bytes) {
   return bytes.starts_with(static_cast<char>(LedgerRecord::Kind::kPrepared));

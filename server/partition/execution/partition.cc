@@ -48,6 +48,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
     storage::Compressor::Start(*loaded).SetTerms(compressor->terms());
   state_.SwapKeyspace(loaded);
   keyspace().set_observer(this);
+  state_.ReadStandbyState();
   slots_.OnKeyspaceReplaced();
   eviction_.OnKeyspaceReplaced();
   expiry_.OnKeyspaceReplaced();
@@ -59,6 +60,7 @@ std::unique_ptr<storage::Keyspace> Partition::ReplaceKeyspace(
 void Partition::OnKeysRestored() {
   applier_.missing().Clear();
   slots_.ReadRecord();  // Keys may have become foreign while they were missing.
+  state_.ReadStandbyState();
   watches_.list().AllChanged();
   gates_.hazards().WroteAll(state_.executed());
   if (notifier_.tracking()) notifier_.InvalidateAll(/*index=*/0, /*database=*/0);

@@ -13,6 +13,7 @@
 #include "server/partition/execution/claims.h"
 #include "server/partition/execution/iteration_time.h"
 #include "server/partition/execution/slot_record.h"
+#include "server/partition/execution/standby_record.h"
 #include "storage/keyspace/keyspace.h"
 #include "storage/wal/shared_log.h"
 
@@ -58,10 +59,14 @@ class PartitionState {
   // CLIENT PAUSE stops expiry and eviction. Expired keys are still hidden from readers.
   void set_paused(bool paused) { paused_ = paused; }
   bool paused() const { return paused_; }
-  // A replica of a Redis leaves expiry to its master.
+  // A standby, and a replica of a Redis, leave expiry and eviction to their source.
   void set_follows_master(bool follows) { follows_master_ = follows; }
-  bool follows_master() const { return follows_master_; }
-  bool expires_keys() const { return !paused_ && !follows_master_; }
+  bool follows_master() const { return follows_master_ || is_standby(); }
+  bool expires_keys() const { return !paused_ && !follows_master(); }
+  // Call it after the keyspace or its StandbyRecord has changed.
+  void ReadStandbyState() { standby_state_ = StandbyRecordOf(keyspace()).state; }
+  StandbyState standby_state() const { return standby_state_; }
+  bool is_standby() const { return IsStandby(standby_state_); }
   // No command runs until a checkpoint has saved them; see ReplayEviction.
   bool has_unlogged_evictions() const { return has_unlogged_evictions_; }
   void set_has_unlogged_evictions(bool has) { has_unlogged_evictions_ = has; }
@@ -128,6 +133,7 @@ class PartitionState {
   bool paused_ = false;
   bool has_unlogged_evictions_ = false;
   bool follows_master_ = false;
+  StandbyState standby_state_ = StandbyState::kNever;
   KeyCounts key_counts_;
   uint64_t random_state_;
   storage::Thresholds thresholds_;

@@ -16,6 +16,7 @@
 #include "server/partition/host/change_steps.h"
 #include "server/partition/host/partition_host.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
+#include "server/partition/host/standby_steps.h"
 #include "server/partition/replica/memory_shortage.h"
 #include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/tiering/value_tier.h"
@@ -147,6 +148,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
   if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
   if (command.command == &commands::kChangesStep) return RunChanges(std::move(command));
+  if (command.command == &commands::kStandbyStep) return RunStandby(std::move(command));
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
   if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
@@ -301,6 +303,20 @@ void DeferredCommands::RunChanges(Deferred command) {
   Outcome outcome;
   const Gate gate = RunChangesStep(partition_, *step, status_.host().logged(), outcome.reply);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+}
+
+void DeferredCommands::RunStandby(Deferred command) {
+  std::optional<StandbyStep> step;
+  if (!command.call->transaction)
+    step = base::DecodeFields<StandbyStep>(command.call->steps[0].args[1]);
+  if (!step || !partition_.CanPropose())
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  const bool was_standby = partition_.state().is_standby();
+  Outcome outcome;
+  const Gate gate = RunStandbyStep(partition_, *step, status_.host().logged(), outcome.reply);
+  if (!was_standby && partition_.state().is_standby()) blocked_.EndAll(/*stale_too=*/false);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
+  ServeBlocked();
 }
 
 void DeferredCommands::ServeUnlocked() {

@@ -159,6 +159,8 @@ void ReplicaRecovery::EndReplay() {
   }
   state_.keyspace().set_master_position({});  // Its stream would continue on keys that are gone.
   ForgetReadersUnlogged(state_.keyspace());
+  SpoilStandbyUnlogged(state_.keyspace());
+  state_.ReadStandbyState();
   if (!saver_->running()) snapshots_.WantCheckpoint();
 }
 

@@ -51,6 +51,13 @@ LogMerger::LogMerger(std::string name, const ReadProgress& start)
   assert(!logs_.empty());
 }
 
+void LogMerger::ExpectEntriesOf(const BaseMark& base) {
+  base_until_ = base.some_until;
+  for (const auto& [partition, index] : base.checkpoints) {
+    if (const auto log = logs_.find(partition); log != logs_.end()) log->second.in_base = index;
+  }
+}
+
 // The log that holds the others back has nothing waiting, so it always has room.
 bool LogMerger::HasRoom(const Log& log) const {
   return log.gap.empty() && (log.waiting_bytes == 0 || waiting_bytes_ < kWaitingBytesMax);
@@ -67,6 +74,12 @@ ChangesRequest LogMerger::Request(const ReadProgress& stored) const {
   ChangesRequest request{name_, history_};
   // Idle partitions log an entry each second. That is too rare only while much is waiting.
   if (waiting_bytes_ > kCurrentBytes) request.awaited = waiting_.rbegin()->first.first;
+  if (hurries_) {
+    const auto newest = waiting_ | std::views::reverse;
+    const auto change = std::ranges::find_if(
+        newest, [](const auto& each) { return !each.second.entry.changes.empty(); });
+    if (change != newest.end()) request.awaited = std::max(request.awaited, change->first.first);
+  }
   for (const auto& [partition, log] : logs_) {
     if (!log.gap.empty()) request.awaited = std::max(request.awaited, log.reached);
   }
@@ -85,7 +98,8 @@ ChangesRequest LogMerger::Request(const ReadProgress& stored) const {
 }
 
 std::expected<void, std::string> LogMerger::Add(std::span<const std::string_view> replies,
-                                                std::vector<LoggedChange>& out) {
+                                                std::vector<LoggedChange>& out,
+                                                const std::function<void()>& between_stamps) {
   if (replies.size() != logs_.size()) return std::unexpected("a reply is malformed");
   const bool has_awaited_gap = std::ranges::any_of(logs_ | std::views::values,
                                                    [](const Log& log) { return !log.gap.empty(); });
@@ -97,7 +111,7 @@ std::expected<void, std::string> LogMerger::Add(std::span<const std::string_view
     AddEntries(log, *changes);
     had_entries_ = had_entries_ || !changes->entries.empty();
   }
-  Release(out);
+  Release(out, between_stamps);
   for (const auto& [partition, log] : logs_) {
     // The other logs may never get that far, if the cluster has been replaced.
     if (log.gap.empty() || (log.reached > until_ && (had_entries_ || !has_awaited_gap))) continue;
@@ -112,6 +126,8 @@ void LogMerger::AddEntries(Log& log, const PartitionChanges& changes) {
   for (const LoggedEntry& logged : changes.entries) {
     EntryChanges entry = ChangesOf(log.read.partition, logged);
     if (entry.error.empty() && entry.stamp <= log.read.stamp) entry.error = "has gone back in time";
+    if (logged.index <= log.in_base && entry.stamp > base_until_)
+      entry.error = WhyNoEntries(PartitionChanges::Status::kOtherHistory);
     if (!entry.error.empty()) {
       log.gap = entry.error;
       log.reached = std::max(log.reached + 1, entry.stamp) - 1;
@@ -138,9 +154,11 @@ base::Stamp LogMerger::Frontier() const {
   return std::max(lowest, until_);
 }
 
-void LogMerger::Release(std::vector<LoggedChange>& out) {
+void LogMerger::Release(std::vector<LoggedChange>& out,
+                        const std::function<void()>& between_stamps) {
   base::Stamp frontier = Frontier();
   while (!waiting_.empty() && waiting_.begin()->first.first <= frontier) {
+    if (between_stamps && waiting_.begin()->first.first > until_) between_stamps();
     const uint32_t partition = waiting_.begin()->first.second;
     Waiting next = std::move(waiting_.extract(waiting_.begin()).mapped());
     Log& log = logs_.at(partition);

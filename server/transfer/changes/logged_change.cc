@@ -44,7 +44,7 @@ class EntrySplitter {
     if (marker[0] == kBorrowMarker) error_ = kMalformed;
     if (marker.size() != 3) return;
     if (marker[0] == kReaderMarker) OnReaderMarker(marker[1], marker[2]);
-    if (marker[0] != kLedgerMarker || marker[1] == kReadersKey) return;
+    if (marker[0] != kLedgerMarker || !IsKeyOfTransaction(marker[1])) return;
     if (marker[1] == base::EncodeFields(TransactionId())) return;  // See Ledger::LogNothing.
     EndEffects();
     transaction_ = {};

@@ -398,6 +398,12 @@ std::string HttpServer::MetricsText(const Reports& reports) {
     out.Gauge("master_link_up", "1 while this replica receives its master's stream.",
               shards.shared().counters.master_link_up ? 1 : 0);
   }
+  if (const StandbyState state = shards.shared().counters.standby_state; IsStandby(state)) {
+    out.Gauge("standby_following", "1 while this standby can continue from its source's log.",
+              state == StandbyState::kFollowing ? 1 : 0);
+    out.Gauge("standby_timestamp_seconds", "Unix time up to which this standby has all writes.",
+              static_cast<double>(shards.shared().counters.standby_until) / 1e6);
+  }
   if (const int64_t expires_s = node.certificate_expires_s; expires_s != 0) {
     out.Gauge("tls_certificate_expiry_timestamp_seconds",
               "Unix time at which the first of this node's certificates ends.",

@@ -100,11 +100,21 @@ Failure Explain(const client::Error& error, const client::Url& url, const std::s
 }  // namespace
 
 Status Connector::Configure(const Arguments& arguments) {
+  const std::string list = OptionOrVariable(arguments, "address").value_or("127.0.0.1:6379");
+  return AddAddresses(arguments, list, /*is_source=*/false);
+}
+
+Status Connector::ConfigureSource(const Arguments& arguments, const std::string& list) {
+  return AddAddresses(arguments, list, /*is_source=*/true);
+}
+
+Status Connector::AddAddresses(const Arguments& arguments, const std::string& list,
+                               bool is_source) {
+  const std::string title = is_source ? "SOURCE: " : "--address: ";
   const Result<int64_t> timeout_s =
       NumberIn("--timeout", OptionOrVariable(arguments, "timeout").value_or("10"), 1, 86400);
   if (!timeout_s) return std::unexpected(timeout_s.error());
   timeout_ms_ = *timeout_s * 1000;
-  const std::string list = OptionOrVariable(arguments, "address").value_or("127.0.0.1:6379");
   for (size_t begin = 0; begin <= list.size();) {
     // A comma before a URL's last @ may be part of a password, which must not become a host name.
     const size_t next_url = list.find(",redis", begin);
@@ -112,10 +122,15 @@ Status Connector::Configure(const Arguments& arguments) {
     const size_t host = at != std::string::npos && at > begin ? at : begin;
     const size_t end = std::min(list.find(',', host), list.size());
     // An unset shell variable must not send a command to the local server.
-    if (end == begin) return Fail("--address: an address is empty.", Failure::Kind::kUsage);
-    client::Result<client::Url> parsed = client::ParseUrl(list.substr(begin, end - begin));
-    if (!parsed) return Fail("--address: " + parsed.error().what, Failure::Kind::kUsage);
-    if (Status applied = ApplyOptions(arguments, *parsed); !applied) return applied;
+    if (end == begin) return Fail(title + "an address is empty.", Failure::Kind::kUsage);
+    const std::string text = list.substr(begin, end - begin);
+    client::Result<client::Url> parsed = client::ParseUrl(text);
+    if (!parsed) return Fail(title + parsed.error().what, Failure::Kind::kUsage);
+    if (!is_source || !text.contains("://")) {
+      if (Status applied = ApplyOptions(arguments, *parsed); !applied) return applied;
+    } else if (parsed->password.empty()) {
+      parsed->password = Variable("LOOMADMIN_SOURCE_PASSWORD").value_or("");
+    }
     urls_.push_back(std::move(*parsed));
     begin = end + 1;
   }
@@ -132,6 +147,11 @@ Result<client::Connection> Connector::Open(client::Url& url, const client::Addre
   }
   if (!opened) return std::unexpected(Explain(opened.error(), url, address.ToString()));
   return std::move(*opened);
+}
+
+void Connector::PreferNext() {
+  std::ranges::rotate(urls_, urls_.begin() + static_cast<ptrdiff_t>(current_) + 1);
+  current_ = urls_.size() - 1;
 }
 
 Result<client::Connection> Connector::Connect() {

@@ -17,6 +17,12 @@ class Connector {
 
   Status Configure(const Arguments& arguments);  // Call it first.
 
+  // Instead, for a second cluster. A plain address gets the command line's login and TLS options. A
+  // URL has its own, and perhaps the password in LOOMADMIN_SOURCE_PASSWORD.
+  Status ConfigureSource(const Arguments& arguments, const std::string& list);
+
+  // Lets Connect begin behind the address that has worked last.
+  void PreferNext();
   // Tries the given addresses in turn. The connection is logged in, and speaks RESP3.
   Result<client::Connection> Connect();
   // Connects to another node, with the login and TLS options that worked last.
@@ -27,6 +33,7 @@ class Connector {
   uint64_t timeout_ms() const { return static_cast<uint64_t>(timeout_ms_); }
 
  private:
+  Status AddAddresses(const Arguments& arguments, const std::string& list, bool is_source);
   Result<client::Connection> Open(client::Url& url, const client::Address& address);
 
   Terminal& terminal_;

@@ -66,7 +66,13 @@ function tiles({cluster, nodes, findings, 'time-ms': now}, hits) {
       tile('Keys', format.count(cluster.keys),
           isPartial ? 'as far as known without a leader' : `${format.size(cluster['data-bytes'])} ${cluster.mode === 'single' ? 'of data' : 'in one copy'}`),
       fullnessTile(nodes), hits,
-      backupTile(cluster, now));
+      cluster.standby ? standbyTile(cluster.standby, now) : backupTile(cluster, now));
+}
+
+/** @param {NonNullable<Status['cluster']['standby']>} standby @param {number} now */
+function standbyTile({state, 'until-ms': until}, now) {
+  const lag = until === 0 ? 'No copy' : `${format.seconds(Math.max(now - until, 0) / 1000)} behind`;
+  return tile('Standby', lag, state);
 }
 
 /** @param {Status['cluster']} cluster @param {number} now */

@@ -93,6 +93,7 @@ storage::MemoryLayers Eviction::Survey() {
 }
 
 Eviction::Outcome Eviction::EvictOne() {
+  if (state_.is_standby()) return Outcome::kNoKey;
   storage::Keyspace& keyspace = state_.keyspace();
   storage::EvictionPolicy policy = policy_;
   policy.scarcity = keyspace.scarcity();

@@ -1,0 +1,70 @@
+// What makes a partition a standby (docs/internals/standby.md). It is one record of the ledger, so
+// it changes in the same log entry as the keys that it describes.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "base/hybrid_clock.h"
+
+namespace storage {
+class Keyspace;
+}
+
+namespace server {
+
+inline constexpr std::string_view kStandbyKey = "standby";  // In the ledger's database.
+
+enum class StandbyState : uint8_t {
+  kNever,  // The data is its own, as after kPromoted.
+  kPromoted,
+  kHeld,     // It has stopped its own writes, and has no source yet.
+  kLoading,  // The keys are no state that the source has had.
+  kFollowing,
+  kGap,  // The source's log does not continue its keys.
+};
+
+constexpr bool IsStandby(StandbyState state) { return state >= StandbyState::kHeld; }
+std::string_view WordOf(StandbyState state);  // For a standby.
+
+struct StandbyRecord {
+  StandbyState state = StandbyState::kNever;
+  uint64_t serial = 0;        // Random. It changes whenever the record does.
+  base::Stamp until = 0;      // The moment of the source that the keys show, or 0.
+  std::string position = {};  // Only the relay reads it.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.state, self.serial, self.until, self.position);
+  }
+};
+
+// One subcommand of STANDBY.
+struct StandbyStep {
+  enum class Kind : uint8_t { kRead, kApply, kDemote, kPromote };
+
+  Kind kind = Kind::kRead;
+  StandbyRecord record = {};  // The next one. All but kApply use only its serial.
+  // For kApply, like the rest. The step does nothing unless the record has this serial.
+  uint64_t after = 0;
+  bool empties = false;           // It first deletes all keys and staged values.
+  std::string_view effects = {};  // As in effect_batch.h, without markers. It may be empty.
+
+  static auto Fields(auto& self) {
+    return std::tie(self.kind, self.record, self.after, self.empties, self.effects);
+  }
+};
+
+struct StandbyReply {
+  StandbyRecord record = {};  // After the step.
+  base::Stamp stamp = 0;      // A reader that has passed it has all writes from before the step.
+
+  static auto Fields(auto& self) { return std::tie(self.record, self.stamp); }
+};
+
+StandbyRecord StandbyRecordOf(const storage::Keyspace& keyspace);
+// For a single server whose keys differ from its log. A checkpoint must follow.
+void SpoilStandbyUnlogged(storage::Keyspace& keyspace);
+
+}  // namespace server
