@@ -1,6 +1,8 @@
 #include "tests/simulation/cluster/lock_watch.h"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include "base/field_codec.h"
 #include "server/call/peer_commands.h"
@@ -92,10 +94,10 @@ std::string LockWatch::AnyRecord() const {
     for (const auto& [partition, replica] : node->replicas()) {
       const server::Partition& own = replica.host->partition();
       const storage::Database& ledger = own.keyspace().database(storage::kLedgerDatabase);
-      const bool has_slot_record =
-          ledger.Find(own.keyspace().Hash(server::kSlotRecordKey)) != nullptr;
-      if (own.serving() && ledger.size() > (has_slot_record ? 1U : 0U) +
-                                               (server::HasReaders(own.keyspace()) ? 1U : 0U))
+      const auto lasting = std::ranges::count_if(
+          std::array{server::kSlotRecordKey, server::kReadersKey, server::kStandbyKey},
+          [&](std::string_view key) { return ledger.Find(own.keyspace().Hash(key)) != nullptr; });
+      if (own.serving() && std::cmp_greater(ledger.size(), lasting))
         return "a ledger record" + Where(*node, partition);
     }
   }

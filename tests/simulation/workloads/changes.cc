@@ -5,11 +5,14 @@
 // - Clients make numbered writes. Write n sets byte n of one key, or of two in a transaction. A
 //   moment has no half of one, and lacks none that preceded another on its connection.
 // - The time of a flush in the audit trail gives the keys from before that flush.
+// - A standby follows too. Whatever it shows passes the same checks, and equals the restored
+// moment.
 #include <algorithm>
 #include <array>
 
 #include "tests/simulation/workloads/continuous_backup.h"
 #include "tests/simulation/workloads/operator_tools.h"
+#include "tests/simulation/workloads/standby.h"
 #include "tests/simulation/workloads/workloads.h"
 
 namespace sim {
@@ -83,6 +86,7 @@ class ChangesWorkload {
   void Run() {
     stage_.Together({[this] { writers_[0].Run(); }, [this] { writers_[1].Run(); },
                      [this] { FlushOften(); }, [this] { Follow(); }, [this] { TakeBases(); }});
+    for (const SimStandby::Sample& sample : standby_.samples()) CheckStandby(sample);
     for (const ContinuousBackup::History& history : backup_.histories()) Check(history);
     Seat seat = stage_.AnySeat();
     stage_.Await(Stage::kSettlesWithin, "the reader is not forgotten", [&] {
@@ -120,9 +124,13 @@ class ChangesWorkload {
       stage_.Violation("the changes have a gap without any fault: " + why);
   }
 
+  // The last base follows the standby's last sample, so that the segments reach that.
   void TakeBases() {
-    for (stage_.Think(kSecond); !stage_.calm(); stage_.Think(4 * kSecond))
-      stage_.Note("changes: base: " + backup_.TakeBase(stage_.AnySeat()));
+    const auto take = [this] {
+      for (stage_.Think(kSecond); !stage_.calm(); stage_.Think(4 * kSecond))
+        stage_.Note("changes: base: " + backup_.TakeBase(stage_.AnySeat()));
+    };
+    stage_.Together({take, [this] { standby_.Run(); }});
     Seat seat = stage_.AnySeat();
     stage_.Await(Stage::kSettlesWithin, "no base succeeds", [&] {
       if (!AnswersAsMember(stage_, seat)) seat = stage_.AnySeat();
@@ -227,8 +235,29 @@ class ChangesWorkload {
       stage_.Violation("the moment before the flush of " + flush.value + " lacks its key");
   }
 
+  // A cluster that loses writes may have given them to only one of the two readers.
+  void CheckStandby(const SimStandby::Sample& sample) {
+    if (!stage_.plan.keeps_data) return;
+    stage_.Count("standby: states checked");
+    std::string fault;
+    for (const NumberedWriter& writer : writers_) fault += writer.WhatIsTorn(sample.keys);
+    for (const ContinuousBackup::History& history : backup_.histories()) {
+      if (!sample.moment || history.bases.empty() || *sample.moment < history.bases[0].moment ||
+          *sample.moment > history.stored.until)
+        continue;
+      const std::optional<RestoredKeys> keys = RestoreAt(history, history.bases[0], *sample.moment);
+      if (!keys) continue;
+      fault += FirstDifference(sample.keys, *keys);
+      stage_.Count("standby: keys compared with a restore", keys->size());
+    }
+    if (fault.empty()) return;
+    stage_.Violation("the standby at " + std::to_string(sample.moment.value_or(0)) +
+                     " is bad: " + fault);
+  }
+
   Stage& stage_;
   ContinuousBackup backup_{stage_};
+  SimStandby standby_{stage_};
   std::array<NumberedWriter, 2> writers_ = {NumberedWriter(stage_, 0), NumberedWriter(stage_, 1)};
   std::vector<Flush> flushes_;
   bool has_ended_ = false;

@@ -5,38 +5,17 @@
 #include <memory>
 
 #include "base/field_codec.h"
-#include "server/transfer/redis/rdb_walker.h"
+#include "server/transfer/changes/base_walk.h"
 #include "storage/keyspace/note.h"
 #include "tests/simulation/workloads/operator_tools.h"
+#include "tests/simulation/workloads/string_file.h"
 
 namespace sim {
-namespace {
-
-class StringFile final : public storage::File {
- public:
-  explicit StringFile(std::string bytes = {}) : bytes_(std::move(bytes)) {}
-
-  storage::Status WriteAt(uint64_t offset, std::string_view bytes) override {
-    bytes_.replace(offset, bytes.size(), bytes);
-    return {};
-  }
-  storage::Status SyncData() override { return {}; }
-  storage::Result<size_t> ReadAt(uint64_t offset, char* out, size_t size) const override {
-    return bytes_.copy(out, size, offset);
-  }
-  storage::Result<uint64_t> Size() const override { return bytes_.size(); }
-
- private:
-  std::string bytes_;
-};
 
 std::expected<RestoredKeys, std::string> KeysIn(const storage::File& file) {
   using Record = server::RdbWalker::Record;
-  server::LoadProgress progress;
-  server::FileInput input(file, progress);
-  const server::LoadOptions options{.memory = base::kUnlimitedMemory};
-  std::vector<std::string> warnings;
-  server::RdbWalker walker(input, options, warnings);
+  server::BaseWalk walk(file);
+  server::RdbWalker& walker = walk.walker;
   if (const auto header = walker.ReadHeader(); !header) return std::unexpected(header.error().what);
   RestoredKeys keys;
   while (true) {
@@ -53,8 +32,6 @@ std::expected<RestoredKeys, std::string> KeysIn(const storage::File& file) {
     if ((*item)->type() == storage::Type::kString) key->second.text = (*item)->string();
   }
 }
-
-}  // namespace
 
 std::string FirstDifference(const RestoredKeys& one, const RestoredKeys& other) {
   const auto [left, right] = std::ranges::mismatch(one, other);

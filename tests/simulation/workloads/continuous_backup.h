@@ -24,6 +24,7 @@ struct RestoredKey {
 };
 using RestoredKeys = std::map<std::pair<int, std::string>, RestoredKey>;  // By database and name.
 
+std::expected<RestoredKeys, std::string> KeysIn(const storage::File& file);  // An RDB file.
 // Names a key that differs, or returns an empty string.
 std::string FirstDifference(const RestoredKeys& one, const RestoredKeys& other);
 

@@ -134,6 +134,7 @@ SECTIONS = (
     Section("rdb", 45, f"tools/bench rdb-save --rounds 1 --scale 0.05 {PEERS}", "--scale 0.005"),
     Section("backup", 25, f"tests/run tests/system/backup/measure.py {SERVER} {ADMIN} 100", ""),
     Section("undo", 70, f"tests/run tests/system/backup/measure_undo.py {SERVER} {ADMIN} 500", ""),
+    Section("standby", 300, f"tests/run tests/system/backup/measure_standby.py {SERVER} {ADMIN} 5000", "", runs=1),
     Section("stampede", 40, "tools/bench stampede invalidation --rounds 1 --scale 0.1"),
     Section("eviction", 35, f"{EVICTION} --redis {REDIS} --value-bytes 1000 --cached 2000 8000", "--cached 500",
             (_trace,), runs=1),

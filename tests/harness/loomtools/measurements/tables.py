@@ -283,6 +283,10 @@ def undo(result: Result) -> Rows:
     return pick(result.lines("way back"), {name: name for name in ("way back", "s", "÷ Valkey")})
 
 
+def standby(result: Result) -> Rows:
+    return pick(result.lines("standby"), {"figure": "standby", "result": "result"})
+
+
 def background(result: Result) -> Rows:
     lines = result.lines("program")
     for line in lines:
@@ -425,6 +429,7 @@ TABLES = {
     "rdb": Table(rdb, ["rdb"]),
     "backup": Table(backup, ["backup"]),
     "undo": Table(undo, ["undo"]),
+    "standby": Table(standby, ["standby"]),
     "background": Table(background, ["background"]),
     "stampede": Table(stampede, ["stampede"], has_caption=False),
     "invalidation": Table(invalidation, ["stampede"]),

@@ -1,0 +1,152 @@
+// A cluster as the standby of a single server, and their change of places.
+#include "tests/simulation/workloads/standby.h"
+
+#include "server/transfer/changes/standby_roles.h"
+#include "tests/simulation/scenarios/fleet.h"
+
+namespace sim {
+namespace {
+
+using server::StandbyState;
+
+// Its program dies at one call: before it has sent the command, or before it has read the reply.
+class DyingLink final : public SimLink {
+ public:
+  DyingLink(Stage& stage, Seat seat, int& half_calls_left)
+      : SimLink(stage, seat), left_(half_calls_left) {}
+
+  server::LinkResult<std::vector<std::string>> Call(const Words& words) override {
+    if (--left_ < 0) return server::FailLink("it has died");
+    auto reply = SimLink::Call(words);
+    return --left_ < 0 ? server::FailLink("it has died") : reply;
+  }
+  bool Pause(uint64_t duration_ms) override { return left_ >= 0 && SimLink::Pause(duration_ms); }
+
+ private:
+  int& left_;
+};
+
+// Each side has a relay that runs all the time. The single server begins as the source.
+class Sites {
+ public:
+  static constexpr Seat kSingle = 4;
+
+  Sites() {
+    fleet.Form();
+    fleet.node(kSingle).Start();
+    REQUIRE(Client(fleet.cluster, kSingle).Insist({"SET", "count", "0"}).text == "OK");
+    REQUIRE(server::AwaitNewBase(cluster));
+  }
+
+  // Runs `body` while the relays do.
+  void Run(const std::function<void()>& body) {
+    bool has_ended = false;
+    const auto relay = [&](Seat from, Seat to) {
+      SimLink source(fleet.cluster, from);
+      SimLink standby(fleet.cluster, to);
+      server::StandbyRelay steps(source, standby, {[](const std::string&) {}, [this] { ++bases; }});
+      for (; !has_ended; fleet.Run(20 * kMillisecond)) (void)steps.Step();
+    };
+    fleet.cluster.Together({[&] { relay(kSingle, kClientSeat); },
+                            [&] { relay(kClientSeat, kSingle); },
+                            [&] {
+                              body();
+                              has_ended = true;
+                            }});
+  }
+
+  std::string Ask(Seat seat, const Words& command) {
+    return Client(fleet.cluster, seat).Insist(command).text;
+  }
+  bool Shows(Seat seat, const std::string& count) {
+    return fleet.Until([&] {
+      return Client(fleet.cluster, seat).Call({"GET", "count"}).text == count;
+    });
+  }
+
+  Fleet fleet{{.traits = {"one-redis", "forwarding"}, .partitions = 1}};
+  SimLink single{fleet.cluster, kSingle};
+  SimLink cluster{fleet.cluster};
+  int bases = 0;
+};
+
+TEST_CASE("standby: a cluster applies each write once through failovers and power failures") {
+  Sites sites;
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    int count = 0;
+    for (int round = 0; round < 6; ++round) {
+      for (int write = 0; write < 10; ++write, sites.fleet.Run(7 * kMillisecond))
+        count = std::stoi(sites.Ask(Sites::kSingle, {"INCR", "count"}));
+      for (Seat seat = 1; seat <= 3; ++seat) {
+        if (round % 3 == 2 || seat == sites.fleet.Leader(0)) sites.fleet.node(seat).LosePower();
+      }
+      sites.fleet.Run(2 * kSecond);
+      sites.fleet.StartStopped();
+      CHECK(sites.Shows(kClientSeat, std::to_string(count)));
+      CHECK(sites.Ask(kClientSeat, {"INCR", "count"}).starts_with("READONLY"));
+    }
+  });
+  CHECK(sites.bases == 1);
+  CHECK(sites.fleet.cluster.Settle());
+}
+
+TEST_CASE(
+    "standby: a switchover that dies at any call loses nothing, and leaves at most one writer") {
+  Sites sites;
+  Seat writer = Sites::kSingle;
+  Seat other = kClientSeat;
+  int count = 0;
+  const auto takes_write = [&](Seat seat) {
+    const std::string reply = sites.Ask(seat, {"INCR", "count"});
+    if (reply.starts_with("READONLY")) return false;
+    CHECK(reply == std::to_string(++count));
+    return true;
+  };
+  const auto switch_over = [&](int half_calls) {
+    DyingLink source(sites.fleet.cluster, writer, half_calls);
+    DyingLink standby(sites.fleet.cluster, other, half_calls);
+    (void)server::SwitchOver(source, standby, [&] {
+      takes_write(writer);  // The standby is behind when the source stops.
+      return server::LinkResult<void>();
+    });
+    return half_calls >= 0;
+  };
+  sites.Run([&] {
+    CHECK(sites.Shows(other, "0"));
+    bool has_survived = false;
+    for (int half_calls = 0; !has_survived && half_calls < 200; ++half_calls) {
+      CAPTURE(half_calls);
+      has_survived = switch_over(half_calls);
+      const bool has_switched = takes_write(other);
+      CHECK_FALSE((takes_write(writer) && has_switched));
+      if (!has_switched) switch_over(/*half_calls=*/100'000);
+      std::swap(writer, other);
+      CHECK(takes_write(writer));
+      CHECK_FALSE(takes_write(other));
+      CHECK(sites.Shows(other, std::to_string(count)));
+    }
+    CHECK(has_survived);
+  });
+  CHECK(sites.bases == 1);
+}
+
+TEST_CASE("standby: it keeps its keys when the source returns empty") {
+  Sites sites;
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    NodeMachine& source = sites.fleet.node(Sites::kSingle);
+    source.Kill();
+    source.ReplaceDisk();
+    source.Start();
+    sites.fleet.Run(20 * kSecond);
+    CHECK(server::ReadStandby(sites.cluster).value().record.state == StandbyState::kGap);
+    CHECK(sites.Ask(kClientSeat, {"GET", "count"}) == "0");
+    CHECK(sites.Ask(kClientSeat, {"STANDBY", "PROMOTE"}) == "OK");
+    CHECK(server::AwaitNewBase(sites.single));
+    CHECK(sites.Shows(Sites::kSingle, sites.Ask(kClientSeat, {"INCR", "count"})));
+  });
+}
+
+}  // namespace
+}  // namespace sim
