@@ -162,7 +162,13 @@ backup:
     # The job takes rclone and the root certificates from this image.
     rcloneImage: docker.io/rclone/rclone:1.73.3
 
-# Of the pods that back up, drain and test.
+standby:
+  # The URL of another cluster, of which this one keeps a copy, such as rediss://standby@cache.eu.example.com:6380.
+  source: ""
+  # A Secret with the key `password` for that URL. Its other keys are files in /etc/loomcache/source.
+  existingSecret: ""
+
+# Of the pods that back up, follow, drain and test.
 jobResources:
   requests:
     cpu: 100m

@@ -52,8 +52,11 @@
 {{- if and .backup.continuous (not .backup.enabled) -}}
   {{- fail "backup.continuous needs backup.enabled" -}}
 {{- end -}}
-{{- if and .backup.continuous (eq .profile "cache") (not (has (toString .settings.appendonly) (list "yes" "true"))) -}}
-  {{- fail "backup.continuous needs a log: use profile=store, or set settings.appendonly" -}}
+{{- if and (or .backup.continuous .standby.source) (eq .profile "cache") (not (has (toString .settings.appendonly) (list "yes" "true"))) -}}
+  {{- fail "backup.continuous or standby.source needs a log: use profile=store, or set settings.appendonly" -}}
+{{- end -}}
+{{- if and .standby.existingSecret (not .standby.source) -}}
+  {{- fail "standby.existingSecret needs standby.source" -}}
 {{- end -}}
 {{- if and .backup.s3.bucket (not .backup.s3.existingSecret) -}}
   {{- fail "backup.s3.bucket needs backup.s3.existingSecret" -}}

@@ -206,6 +206,14 @@ spec:
           annotations:
             summary: A TLS certificate expires within a week.
             description: Renew it. The server reads the new files without a restart.
+        - alert: LoomCacheStandbyBehind
+          expr: time() - max by (namespace, job) (loomcache_standby_timestamp_seconds) > 2 * 60
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The standby lacks the latest writes of its source.
+            description: Run loomcache-admin check on both sides, and read the log of loomcache-admin follow.
         - alert: LoomCacheContinuousBackupBehind
           expr: time() - max by (namespace, job) (loomcache_continuous_backup_timestamp_seconds) > 10 * 60
           for: 5m

@@ -76,6 +76,8 @@ CASES: list[tuple[str, dict[str, str]]] = [
     ("", {"loomcache_master_service_failing": "0x55 1x5"}),
     ("ContinuousBackupBehind", {"loomcache_continuous_backup_timestamp_seconds": "0+60x30 1800x29"}),
     ("", {"loomcache_continuous_backup_timestamp_seconds": "0+60x60"}),
+    ("StandbyBehind", {"loomcache_standby_timestamp_seconds": "0+60x30 1800x29"}),
+    ("", {"loomcache_standby_timestamp_seconds": "0+60x60"}),
     ("CertificateExpiring", {"loomcache_tls_certificate_expiry_timestamp_seconds": "90000x60"}),
 ]
 

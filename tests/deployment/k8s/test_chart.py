@@ -137,6 +137,7 @@ class Chart(unittest.TestCase):
         first, second = helm.template(EVERYTHING), helm.template(EVERYTHING, release="second")
         self.check(first)
         self.check(helm.template(EVERYTHING | {"backup": BACKUP | {"continuous": True}}))
+        self.check(helm.template(EVERYTHING | {"standby": {"source": "rediss://other:6380", "existingSecret": "eu"}}))
         self.assertFalse(set(map(render.identity, first)) & set(map(render.identity, second)))
 
     def test_the_certificate_has_the_name_that_the_jobs_expect(self) -> None:
@@ -310,6 +311,8 @@ class Chart(unittest.TestCase):
             ({"settings": {"cluster-standalone": True}}, "use cluster.view"),
             ({"image": {"tag": "0.4.0"}}, "image.tag 0.4.0 is older"), ({"image": {"tag": "v0.3"}}, "is older"),
             ({"backup": {"continuous": True}}, "backup.enabled"),
+            ({"profile": "cache", "standby": {"source": "redis://other"}}, "needs a log"),
+            ({"standby": {"existingSecret": "eu"}}, "needs standby.source"),
             ({"profile": "cache", "backup": {"enabled": True, "continuous": True}}, "needs a log"),
             ({"backup": {"s3": {"bucket": "b"}}}, "backup.s3.existingSecret")]
         for values, said in cases:

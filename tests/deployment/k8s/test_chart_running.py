@@ -20,6 +20,7 @@ import rules
 import test_server
 from helm import Thing
 from loomtools import own_network
+from loomtools.deployment import Deployment
 from loomtools.ports import free_ports
 from loomtools.resp import Connection, ReplyError
 from loomtools.wait import wait_until
@@ -163,6 +164,21 @@ class Release(unittest.TestCase):
             restore[restore.index("--until") + 1] = re.findall(r"^\S+ \S+", self.succeed(*pod, *audit), re.M)[-1]
             wait_until(lambda: "do not reach" not in self.run_job(*pod, *restore).stderr, 200, "the flush is stored")
             self.assertEqual(connection.call("GET", "key"), b"value")
+
+    def test_the_deployment_follows_a_source_and_changes_places_with_it(self) -> None:
+        source = self.enterContext(Deployment(test_server.BINARY, ["--appendonly", "yes"])).servers[0]
+        source.call("ACL", "SETUSER", "standby", "on", f">{PASSWORD}", "+@all")
+        source.call("SET", "key", "value")
+        url = f"redis://standby@127.0.0.1:{source.port}"
+        self.install({"tls": TLS, "standby": {"source": url, "existingSecret": "source"}})
+        pod = ("Deployment", "loomcache-standby")
+        relay = self.enterContext(self.start_job(*pod))
+        self.addCleanup(relay.kill)
+        wait_until(lambda: "\nloomcache_standby_following 1" in self.pods[0].get("/metrics")[1], 200, "it follows")
+        self.assertIn("\nloomcache_standby_timestamp_seconds ", self.pods[0].get("/metrics")[1])
+        self.succeed(*pod, "switchover", url, "--yes")
+        with self.pods[0].connect() as connection:
+            self.assertEqual(connection.call("APPEND", "key", "s"), len("values"))
 
     @unittest.skipUnless(rclone_with_s3(), "there is no rclone 1.65 or newer")
     def test_the_cron_job_backs_up_to_s3(self) -> None:

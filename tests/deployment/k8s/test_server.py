@@ -343,9 +343,10 @@ class Formed(unittest.TestCase):
     def test_the_alerts_use_metrics_that_pods_have(self) -> None:
         used = set(re.findall(r"loomcache_\w+", render.read(image.ROOT, "k8s/components/alerts/rules.yaml")))
         self.assertTrue(used)
-        # The time of a backup is absent until there is one; test_chart_running.py takes both kinds.
+        # These times are absent without a backup or a source; test_chart_running.py has all three.
         self.assertEqual(used - self.metrics_with_tiering(self.form("everything")[0]),
-                         {"loomcache_last_backup_timestamp_seconds", "loomcache_continuous_backup_timestamp_seconds"})
+                         {"loomcache_last_backup_timestamp_seconds", "loomcache_continuous_backup_timestamp_seconds",
+                          "loomcache_standby_timestamp_seconds"})
 
     def test_what_the_ingress_lets_in_reads_and_writes_any_key_on_any_pod(self):
         pods = self.form("dev")
