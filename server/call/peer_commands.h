@@ -105,6 +105,10 @@ inline constexpr Command kChangesStep = {
 inline constexpr Command kStandbyStep = {
     "standby.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
+// Carries a StreamNote.
+inline constexpr Command kStreamNote = {
+    "stream.note", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+
 inline bool IsTransactionStep(const Command& command) {
   return &command == &kTransactionRead || &command == &kTransactionWrite;
 }
@@ -121,7 +125,7 @@ inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
         &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable,
-        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep, &kStandbyStep}) {
+        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep, &kStandbyStep, &kStreamNote}) {
     if (command->name == name) return command;
   }
   return nullptr;

@@ -4,7 +4,7 @@
 //   effect:                        database | size u32 | a RESP array of bulk strings
 //
 // The database is as in database_field.h, or the byte 255 for a marker (digest_task.h, ledger.h,
-// borrowed_arguments.h, log_readers.h, kPositionMarker).
+// borrowed_arguments.h, log_readers.h, stream_record.h, kPositionMarker).
 //
 // An effect is most often the command as the client sent it, so logging it is one copy.
 //

@@ -15,6 +15,7 @@
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/split_move.h"
+#include "server/partition/execution/stream_record.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/change_count.h"
 #include "storage/keyspace/tiering/compressor.h"
@@ -133,7 +134,8 @@ EntryApplier::Lack EntryApplier::Apply(const raft::Entry& entry, base::BudgetRef
       if (lack_.bytes != 0) break;
       continue;
     }
-    if (database == kMarkerDatabase && args[0] == kReaderMarker) continue;
+    if (database == kMarkerDatabase && (args[0] == kReaderMarker || args[0] == kStreamMarker))
+      continue;
     if (database == kMarkerDatabase) {
       const std::optional<DigestMarker> marker = DigestMarker::Decode(args);
       assert(marker && "unknown marker in the log");

@@ -5,6 +5,7 @@
 
 #include "base/field_codec.h"
 #include "server/partition/execution/log_readers.h"
+#include "server/partition/execution/stream_record.h"
 #include "storage/keyspace/staged_value.h"
 
 namespace server {
@@ -46,7 +47,7 @@ std::string_view LedgerBytesOf(std::string_view key, const storage::Keyspace& ke
 
 bool IsKeyOfTransaction(std::string_view key) {
   return key != kSlotRecordKey && key != kSlotPiecesKey && key != kReadersKey &&
-         key != kStandbyKey && !storage::StagedValue::OwnsKey(key);
+         key != kStandbyKey && key != kStreamsKey && !storage::StagedValue::OwnsKey(key);
 }
 
 std::optional<LedgerRecord> Ledger::Find(const TransactionId& id) const {

@@ -13,6 +13,7 @@
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/execution/replica_read.h"
+#include "server/partition/execution/stream_record.h"
 #include "server/partition/host/change_steps.h"
 #include "server/partition/host/partition_host.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
@@ -64,6 +65,13 @@ void MendOrRefuse(Deferred command, MemoryShortage& shortage, GatedReplies& repl
   }
   if (gate) return replies.AnswerWhenOpen(*gate, std::move(outcome), std::move(command.answer));
   command.answer(Outcome::Of(Outcome::Status::kRefused, "LOADING " + shortage.cause()));
+}
+
+// The one argument of a peer command. It may view the call.
+template <typename Message>
+std::optional<Message> MessageOf(const Deferred& command) {
+  if (command.call->transaction) return std::nullopt;
+  return base::DecodeFields<Message>(command.call->steps[0].args[1]);
 }
 
 }  // namespace
@@ -149,6 +157,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
   if (command.command == &commands::kChangesStep) return RunChanges(std::move(command));
   if (command.command == &commands::kStandbyStep) return RunStandby(std::move(command));
+  if (command.command == &commands::kStreamNote) return RunStreamNote(std::move(command));
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
   if (!has_waited && lock_queue_.Delay(command, partition_.state().slow_ms())) return;
@@ -293,9 +302,7 @@ void DeferredCommands::RunChunk(Deferred command) {
 
 // A reader follows a log whatever its slots are, but it attaches to the partitions of one map.
 void DeferredCommands::RunChanges(Deferred command) {
-  std::optional<ChangesStep> step;
-  if (!command.call->transaction)
-    step = base::DecodeFields<ChangesStep>(command.call->steps[0].args[1]);
+  const std::optional<ChangesStep> step = MessageOf<ChangesStep>(command);
   if (!step || !partition_.CanPropose())
     return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
   if (step->kind != ChangesStep::Kind::kRead && command.caller.slot_epoch != slot_epoch())
@@ -306,9 +313,7 @@ void DeferredCommands::RunChanges(Deferred command) {
 }
 
 void DeferredCommands::RunStandby(Deferred command) {
-  std::optional<StandbyStep> step;
-  if (!command.call->transaction)
-    step = base::DecodeFields<StandbyStep>(command.call->steps[0].args[1]);
+  const std::optional<StandbyStep> step = MessageOf<StandbyStep>(command);
   if (!step || !partition_.CanPropose())
     return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
   const bool was_standby = partition_.state().is_standby();
@@ -317,6 +322,15 @@ void DeferredCommands::RunStandby(Deferred command) {
   if (!was_standby && partition_.state().is_standby()) blocked_.EndAll(/*stale_too=*/false);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   ServeBlocked();
+}
+
+void DeferredCommands::RunStreamNote(Deferred command) {
+  std::optional<StreamNote> note = MessageOf<StreamNote>(command);
+  if (!note || !partition_.CanPropose())
+    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
+  Outcome outcome;
+  const Gate gate = LogStreamNote(partition_, std::move(*note), outcome.reply);
+  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
 }
 
 void DeferredCommands::ServeUnlocked() {

@@ -88,6 +88,7 @@ class DeferredCommands {
   void RunChunk(Deferred command);
   void RunChanges(Deferred command);
   void RunStandby(Deferred command);
+  void RunStreamNote(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
   void RequeueLockWaiters();
   void RefuseRemoteWaiting();

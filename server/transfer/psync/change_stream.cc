@@ -1,12 +1,15 @@
 #include "server/transfer/psync/change_stream.h"
 
 #include <fmt/format.h>
+#include <xxhash.h>
 
 #include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "base/system_random.h"
+#include "server/scripting/function_set.h"
 #include "server/transfer/psync/feed_source.h"
 #include "server/transfer/psync/replica_link.h"
 #include "server/transfer/redis/defining_commands.h"
@@ -14,6 +17,40 @@
 #include "server/transfer/redis/indexes/index_changes.h"
 
 namespace server {
+namespace {
+
+DefiningCommands CurrentIndexes(const ShardState& state) {
+  return ExportDefinitions(*state.counters.definitions.Get(), /*for_replica=*/true);
+}
+
+std::string CurrentFunctions(ShardLoop& loop) {
+  return scripting::EncodeFunctions(*loop.shared().scripts.functions.Get());
+}
+
+// Two nodes with the same digest turn entries into the same bytes, and have sent the same
+// definitions. A change of AppendEntryCommands needs a new kDialect.
+uint64_t DigestOf(ShardLoop& loop, const DefiningCommands& indexes) {
+  constexpr uint32_t kDialect = 1;
+  const Settings& settings = loop.settings();
+  std::string bytes =
+      base::EncodeFields(kDialect, CurrentFunctions(loop),
+                         settings.repl_search_indexes ? indexes : DefiningCommands());
+  for (const auto& [name, new_name] : settings.renamed_commands)
+    bytes += base::EncodeFields(name, new_name);
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+// This node's replica of the only partition, if a stream of it can have a journal.
+PartitionHost* FindJournalled(Shard& home) {
+  const ShardState& state = home.state();
+  if (!state.clustered() || !state.settings->one_redis() || state.partition_map.groups() != 1 ||
+      state.topology->protocol_version < kProtocolOf050)
+    return nullptr;
+  PartitionHost* host = home.hosts().FindStarted(0);
+  return host != nullptr && host->state().in_step() ? host : nullptr;
+}
+
+}  // namespace
 
 // Takes a partition's reports from its shard to the stream.
 class ChangeStream::Sink final : public FeedSink {
@@ -30,15 +67,19 @@ class ChangeStream::Sink final : public FeedSink {
                      bool has_slots) {
     PartitionHost* host = shard.hosts().FindStarted(sink->partition_);
     if (host == nullptr) return sink->OnGap();
-    Partition& partition = host->partition();
-    if (partition.feed().Serves(sink->reader_)) return;
+    if (host->partition().feed().Serves(sink->reader_)) return;
     const std::optional<raft::Index> start = StartOfFeed(*host, epoch, has_slots);
     if (!start) return sink->OnGap();
-    const raft::Index index = *start;
+    FollowAfter(sink, *host, *start);
+  }
+
+  static void FollowAfter(const std::shared_ptr<Sink>& sink, PartitionHost& host,
+                          raft::Index index) {
+    Partition& partition = host.partition();
     partition.entry().set_has_reader(true);
     partition.feed().Start(sink->reader_, index, sink);
     sink->Post([id = sink->partition_, index](ChangeStream& to) { to.OnFeedStarted(id, index); });
-    if (sink->clustered_) partition.feed().OnCommitted(host->core().log(), partition.commit());
+    if (sink->clustered_) partition.feed().OnCommitted(host.core().log(), partition.commit());
   }
 
   void OnEntries(std::vector<raft::Entry> entries) override {
@@ -72,32 +113,114 @@ class ChangeStream::Sink final : public FeedSink {
   const std::function<void(const Task&)> run_;
 };
 
-ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots,
-                           std::optional<MasterPosition> previous, Events events)
+ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots, Origin origin,
+                           Events events)
     : loop_(home.loop()),
       hosts_(home.hosts()),
       log_(home.log()),
       slots_(std::move(slots)),
       id_(fmt::format("{:016x}{:016x}{:08x}", base::RandomBits(), base::RandomBits(),
                       base::RandomBits() >> 32)),
-      previous_(std::move(previous)),
+      previous_(origin.record ? MasterPosition{origin.record->id, origin.record->anchor_offset}
+                              : std::move(origin.master)),
       events_(std::move(events)),
       backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names,
                loop_.state().memory),
       merger_(loop_.state().partition_map, slots_),
+      indexes_(CurrentIndexes(loop_.state())),
+      digest_(DigestOf(loop_, indexes_)),
       messages_(loop_, home.services().partitions, slots_, [this] { AddMessages(); }),
       remote_(loop_, calls, reader_,
               {std::bind_front(&ChangeStream::OnFeedStarted, this),
                std::bind_front(&ChangeStream::OnEntries, this),
                std::bind_front(&ChangeStream::OnFeedEnded, this)}) {
-  if (previous_) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
+  if (previous_ && !origin.record) backlog_.AddText(EncodeCommand({"SELECT", "0"}));
   ++loop_.shared().memory.change_streams;
   if (loop_.state().partitions() > 1) {
     constexpr uint64_t kSkipsForMs = 60'000;  // A leader may never hear of this node.
     skips_until_ms_ = loop_.monotonic_ms() + kSkipsForMs;
     AwaitQuiet();
   }
+  StartJournal(home, origin.record);
   FollowPartitions();
+}
+
+// By Raft's log matching, a log that has the reached entry has all that the stream had before it.
+std::optional<StreamRecord> ChangeStream::FindContinuable(Shard& home, std::string_view id,
+                                                          int64_t offset) {
+  PartitionHost* host = FindJournalled(home);
+  std::optional<StreamRecord> record =
+      host != nullptr ? FindStreamRecord(host->keyspace(), id) : std::nullopt;
+  const bool fits = record && record->anchor_offset <= offset &&
+                    record->epoch == host->state().slot_record().epoch &&
+                    host->state().TermAt(record->reached_index) == record->reached_term &&
+                    record->digest == DigestOf(home.loop(), CurrentIndexes(home.state()));
+  return fits ? record : std::nullopt;
+}
+
+// The entries up to the commit index arrive at once.
+void ChangeStream::StartJournal(Shard& home, const std::optional<StreamRecord>& record) {
+  PartitionHost* host = FindJournalled(home);
+  if (host == nullptr) return;
+  const raft::Index commit = host->partition().commit();
+  may_lag_ = record.has_value();
+  if (record && record->logged_at > commit) return Break("this node's replica is behind");
+  continued_ = record;
+  const raft::Index after =
+      record ? record->anchor_index : std::min(commit, host->state().executed());
+  Sink::FollowAfter(std::make_shared<Sink>(*this, 0), *host, after);
+  continued_.reset();
+  if (!broken_.empty()) {
+    may_lag_ = false;
+    return;
+  }
+  const raft::Position start{host->state().TermAt(commit).value_or(0), commit};
+  journal_.emplace(home, id_, merger_.EpochOf(0), start, backlog_.end());
+  if (record) RepeatIndexes();  // The other node may have ended just after a flush.
+}
+
+int64_t ChangeStream::sendable_end() const {
+  return std::min(backlog_.end(), journal_ ? journal_->held_from() : INT64_MAX);
+}
+
+void ChangeStream::KeepJournal(int64_t acknowledged) {
+  if (journal_ && broken_.empty()) journal_->Advance(acknowledged, digest_);
+}
+
+void ChangeStream::AddText(std::string_view commands, std::string_view lack_of_memory) {
+  if (commands.empty() || !broken_.empty()) return;
+  const size_t waiting_bytes = journal_ ? journal_->waiting_bytes() + commands.size() : 0;
+  if (!backlog_.MayAdd(std::max(2 * waiting_bytes, commands.size())) ||
+      std::cmp_greater(waiting_bytes, UnsentBytesMax(loop_.settings())))
+    return Break(lack_of_memory);
+  if (journal_) {
+    journal_->Add(commands);
+  } else {
+    backlog_.AddText(commands);
+  }
+  events_.on_changed();
+}
+
+// The entry began at `begin`. After a move of slots, the stream no longer follows from one log.
+void ChangeStream::AddNote(const EntryMerger::Merged& merged, int64_t begin) {
+  const std::optional<StreamNote> note = StreamNoteIn(merged.entry);
+  const bool is_own = note && note->record.id == (continued_ ? continued_->id : id_);
+  if (is_own && !note->commands.empty()) backlog_.AddText(note->commands);
+  if (continued_) {
+    may_lag_ = merged.entry.term <= continued_->reached_term;
+    if (may_lag_) previous_->offset = backlog_.end();
+    if (merged.epoch == continued_->epoch &&
+        backlog_.end() - continued_->anchor_offset <= UnsentBytesMax(loop_.settings()))
+      return;
+    hosts_.Find(0)->partition().feed().Stop(reader_);
+    return Break("the replica is too far behind");
+  }
+  journal_->OnEntry({merged.entry.term, merged.entry.index}, begin, backlog_.end(),
+                    is_own ? note->record.number : 0);
+  if (merged.epoch == journal_->epoch()) return;
+  const std::string waiting = journal_->TakeWaiting();
+  journal_.reset();
+  if (!waiting.empty()) backlog_.AddText(waiting);
 }
 
 ChangeStream::~ChangeStream() {
@@ -180,9 +303,10 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
     return Break("a database was flushed or swapped");
   if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
   streamed_[merged.partition] = merged.entry.index;
+  if ((journal_ || continued_) && merged.partition == 0) AddNote(merged, begin);
   // A replica drops its indexes at each flush. Here they outlive a flush in a script, and a newer
   // index may have overtaken the flush.
-  if (scope == EntryScope::kDatabases) RepeatIndexes();
+  if (scope == EntryScope::kDatabases && !continued_) RepeatIndexes();
 }
 
 // The wait counts steps instead of time, because a stalled node announces nothing.
@@ -202,12 +326,8 @@ void ChangeStream::CountQuietStep() {
 }
 
 void ChangeStream::AddMessages() {
-  const std::string commands = messages_.TakeReady(streamed_);
-  if (commands.empty() || !broken_.empty()) return;
-  if (!backlog_.MayAdd(commands.size()))
-    return Break("this server lacks the memory to pass on published messages");
-  backlog_.AddText(commands);
-  events_.on_changed();
+  AddText(messages_.TakeReady(streamed_),
+          "this server lacks the memory to pass on published messages");
 }
 
 void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
@@ -230,12 +350,14 @@ void ChangeStream::Break(std::string_view reason) {
 }
 
 void ChangeStream::AddCommand(std::initializer_list<std::string_view> args) {
-  backlog_.AddText(EncodeCommand(args));
-  events_.on_changed();
+  AddText(EncodeCommand(args), "this server lacks the memory to pass on its own commands");
 }
 
-DefiningCommands ChangeStream::CurrentIndexes() const {
-  return ExportDefinitions(*loop_.state().counters.definitions.Get(), /*for_replica=*/true);
+// WAIT covers the change too.
+void ChangeStream::AddFunctions() {
+  probes_.clear();
+  AddCommand({"FUNCTION", "RESTORE", CurrentFunctions(loop_), "FLUSH"});
+  digest_ = DigestOf(loop_, indexes_);
 }
 
 bool ChangeStream::WithholdsIndexes() {
@@ -247,8 +369,9 @@ bool ChangeStream::WithholdsIndexes() {
 void ChangeStream::AddIndexChanges() {
   if (WithholdsIndexes()) return;
   if (std::exchange(has_withheld_indexes_, false)) RepeatIndexes();
-  const DefiningCommands before = std::exchange(indexes_, CurrentIndexes());
+  const DefiningCommands before = std::exchange(indexes_, CurrentIndexes(loop_.state()));
   if (before == indexes_) return;
+  digest_ = DigestOf(loop_, indexes_);
   probes_.clear();  // WAIT covers a change. Repetitions could put it off forever.
   AddIndexCommands(IndexChanges(before, indexes_));
 }
@@ -258,20 +381,14 @@ void ChangeStream::RepeatIndexes() {
 }
 
 void ChangeStream::AddIndexCommands(const DefiningCommands& commands) {
-  if (commands.empty() || !broken_.empty()) return;
-  for (const std::vector<std::string>& command : commands) {
-    const std::string text = EncodeCommand(command);
-    if (!backlog_.MayAdd(text.size()))
-      return Break("this server lacks the memory to pass on its search indexes");
-    backlog_.AddText(text);
-  }
-  events_.on_changed();
+  for (const std::vector<std::string>& command : commands)
+    AddText(EncodeCommand(command), "this server lacks the memory to pass on its search indexes");
 }
 
 bool ChangeStream::CanResume(std::string_view id, int64_t offset) {
   backlog_.ForgetReleased();
   const bool same_history =
-      id == id_ || (previous_ && id == previous_->id && offset == previous_->offset);
+      id == id_ || (previous_ && id == previous_->id && offset <= previous_->offset);
   return same_history && offset >= std::max(backlog_.begin(), resumable_offset_) &&
          offset <= backlog_.end();
 }

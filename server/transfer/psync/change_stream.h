@@ -2,7 +2,8 @@
 // slots, merged as they reach the home shard, and the published messages.
 //
 // Redis addresses the stream by byte offsets, and those count keep-alives and messages that no log
-// has. Each node therefore numbers its own stream, under an id that ends with the process.
+// has. Each node therefore numbers its own stream. With a StreamJournal, another node can continue
+// it.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +21,7 @@
 #include "server/shard/shard.h"
 #include "server/transfer/psync/message_feed.h"
 #include "server/transfer/psync/remote_feeds.h"
+#include "server/transfer/psync/stream_journal.h"
 #include "server/transfer/redis/entry_merger.h"
 #include "server/transfer/redis/master_position.h"
 #include "server/transfer/redis/stream_cut.h"
@@ -33,10 +35,21 @@ class ChangeStream final : private RetainedLogs {
     std::function<int64_t(int64_t offset)> count_acknowledged;
   };
 
-  // After a promotion, `previous` is the end of the old master's stream, which this one continues.
-  ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots,
-               std::optional<MasterPosition> previous, Events events);
+  // It continues at most one other stream.
+  struct Origin {
+    std::optional<MasterPosition> master = {};  // After a promotion: the end of the old master's.
+    std::optional<StreamRecord> record = {};    // That of another node, from FindContinuable.
+  };
+
+  ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet slots, Origin origin,
+               Events events);
   ~ChangeStream() override;
+
+  // The record of a stream that this node can rebuild from its log, from `offset` on.
+  static std::optional<StreamRecord> FindContinuable(Shard& home, std::string_view id,
+                                                     int64_t offset);
+  // Whether the stream that it continues may be ahead of this node's replica.
+  bool may_lag() const { return may_lag_; }
 
   const std::string& id() const { return id_; }
   const std::optional<MasterPosition>& previous() const { return previous_; }
@@ -47,12 +60,12 @@ class ChangeStream final : private RetainedLogs {
   std::string_view broken() const { return broken_; }
 
   void AddCommand(std::initializer_list<std::string_view> args);
-  // The same for a change of data that is in no log of the stream. WAIT then covers it too.
-  void AddChange(std::initializer_list<std::string_view> args) {
-    probes_.clear();
-    AddCommand(args);
-  }
+  // The end of what replicas may get now.
+  int64_t sendable_end() const;
+  // Call it after each change, while there are replicas. All have the stream up to `acknowledged`.
+  void KeepJournal(int64_t acknowledged);
 
+  void AddFunctions();  // Call it when the node's functions have changed.
   // Call it when the node's definitions have changed.
   void AddIndexChanges();
   // Defines all search indexes again, which changes nothing on a replica that has them.
@@ -89,6 +102,9 @@ class ChangeStream final : private RetainedLogs {
     int64_t offset;
   };
 
+  void StartJournal(Shard& home, const std::optional<StreamRecord>& record);
+  void AddText(std::string_view commands, std::string_view lack_of_memory);
+  void AddNote(const EntryMerger::Merged& merged, int64_t begin);
   void OnFeedStarted(uint32_t partition, raft::Index index);
   void OnFeedEnded(uint32_t partition);
   void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
@@ -98,7 +114,6 @@ class ChangeStream final : private RetainedLogs {
   void AddMessages();
   bool WithholdsIndexes();
   void AddIndexCommands(const DefiningCommands& commands);
-  DefiningCommands CurrentIndexes() const;
   void Break(std::string_view reason);
   int64_t ReplicasWith(raft::Index index);
   bool IsRunning(uint32_t feed) const;
@@ -113,7 +128,7 @@ class ChangeStream final : private RetainedLogs {
   const discovery::SlotSet slots_;
   const std::string id_;
   const uint64_t reader_ = base::RandomBits();  // Its name in the feeds of partitions.
-  const std::optional<MasterPosition> previous_;
+  std::optional<MasterPosition> previous_;
   const Events events_;
   Backlog backlog_;
   EntryMerger merger_;
@@ -130,8 +145,12 @@ class ChangeStream final : private RetainedLogs {
   int64_t resumable_offset_ = 0;  // Below it, some replica has received other bytes.
   std::deque<Probe> probes_;
   std::string_view broken_;
-  DefiningCommands indexes_ = CurrentIndexes();  // As of the end of the stream.
-  bool has_withheld_indexes_ = false;            // They are due once repl-search-indexes allows it.
+  DefiningCommands indexes_;               // As of the end of the stream.
+  bool has_withheld_indexes_ = false;      // They are due once repl-search-indexes allows it.
+  uint64_t digest_;                        // See StreamRecord.
+  std::optional<StreamRecord> continued_;  // While the constructor rebuilds its stream.
+  bool may_lag_ = false;
+  std::optional<StreamJournal> journal_;
   MessageFeed messages_;
   RemoteFeeds remote_;
   base::Lifetime lifetime_;

@@ -35,7 +35,7 @@ void ReplicaLink::Resume(const std::string& id) {
   assert(state_ == State::kQueued);
   logging::Info("replica {} resumes offset={}", name(), request_.offset);
   state_ = State::kOnline;
-  offset_ = request_.offset;
+  offset_ = first_offset_ = request_.offset;
   header_ = request_.options.psync2 ? "+CONTINUE " + id + "\r\n" : "+CONTINUE\r\n";
 }
 
@@ -43,14 +43,14 @@ void ReplicaLink::Prepare(int64_t stream_offset) {
   assert(state_ == State::kQueued);
   logging::Info("replica {} needs a full synchronisation", name());
   state_ = State::kPreparing;
-  if (!request_.options.rdb_only) offset_ = stream_offset;
+  if (!request_.options.rdb_only) offset_ = first_offset_ = stream_offset;
 }
 
 void ReplicaLink::Transfer(const SyncFile& file) {
   assert(state_ == State::kPreparing);  // Only then has the backlog kept its changes.
   state_ = State::kTransferring;
   file_ = file;
-  if (!request_.options.rdb_only) offset_ = file.cut.offset;
+  if (!request_.options.rdb_only) offset_ = first_offset_ = file.cut.offset;
   if (request_.psync)
     header_ = fmt::format("+FULLRESYNC {} {}\r\n", file.id, file.cut.announced_offset());
   header_ += fmt::format("${}\r\n", file.size);
@@ -75,13 +75,13 @@ void ReplicaLink::Send() {
   if (state_ == State::kTransferring) SendFile();
 }
 
-void ReplicaLink::Send(Backlog& backlog) {
+void ReplicaLink::Send(Backlog& backlog, int64_t end) {
   if (ExceedsLimit(backlog.end() - offset_)) Close("it exceeds client-output-buffer-limit");
   if (state_ != State::kOnline || !header_.empty()) return Send();
-  if (sending_ || offset_ == backlog.end()) return;
+  if (sending_ || offset_ >= end) return;
 
   // One event loop iteration may add much, so the chunks grow until the replica keeps pace.
-  const int64_t unsent = backlog.end() - offset_;
+  const int64_t unsent = end - offset_;
   const int64_t size =
       std::min(unsent, std::clamp(unsent / 4, kReplicaChunkBytes, 8 * kReplicaChunkBytes));
   std::string bytes;

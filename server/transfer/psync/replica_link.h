@@ -6,6 +6,7 @@
 // The replica stays an ordinary ClientSession, so ACLs, TLS and CLIENT KILL apply to it.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -29,10 +30,10 @@ class ReplicaLink {
   void Transfer(const SyncFile& file);
   void Close(std::string_view reason);
 
-  // Both send the next chunk if they can. The second also sends the stream, and closes the link at
-  // client-output-buffer-limit.
+  // Both send the next chunk if they can. The second also sends the stream up to `end`, and closes
+  // the link at client-output-buffer-limit.
   void Send();
-  void Send(Backlog& backlog);
+  void Send(Backlog& backlog, int64_t end);
   void OnAcknowledged(int64_t offset, int64_t synced);
   void OnSecond();
 
@@ -41,6 +42,8 @@ class ReplicaLink {
   std::string name() const;  // For the log.
   // The first byte of the stream that it has yet to be sent; INT64_MAX if it needs none.
   int64_t needed_offset() const { return offset_; }
+  // It will not ask for the stream below this offset; INT64_MAX if it needs none.
+  int64_t kept_offset() const { return std::max(acknowledged_, first_offset_); }
   bool sending() const { return sending_; }
   bool HasAcknowledged(int64_t offset) const { return acknowledged_ >= offset; }
   ReplicationStatus::Replica Describe() const;
@@ -61,6 +64,7 @@ class ReplicaLink {
   SyncFile file_;
   uint64_t file_sent_bytes_ = 0;
   int64_t offset_ = INT64_MAX;
+  int64_t first_offset_ = INT64_MAX;
   int64_t acknowledged_ = -1;
   int64_t synced_ = -1;
   uint64_t alive_ms_ = now_ms();

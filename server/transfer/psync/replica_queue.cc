@@ -28,7 +28,8 @@ void ReplicaQueue::CloseAll(std::string_view reason) {
 
 void ReplicaQueue::Advance(ChangeStream* stream) {
   using State = ReplicaLink::State;
-  for (const auto& link : links_) stream != nullptr ? link->Send(stream->backlog()) : link->Send();
+  for (const auto& link : links_)
+    stream != nullptr ? link->Send(stream->backlog(), stream->sendable_end()) : link->Send();
   std::erase_if(links_, [](const auto& link) { return link->state() == State::kClosed; });
   const auto find = [this](State state) {
     return std::ranges::find(links_, state, &ReplicaLink::state);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "server/platform/logging/logging.h"
-#include "server/scripting/function_set.h"
 
 namespace server {
 
@@ -33,8 +32,13 @@ void SyncServer::Add(SyncRequest request) {
     return Schedule();
   }
   CheckStream();
-  if (!stream_) StartStream(std::nullopt);
   const bool asks_to_resume = request.psync && request.id != "?" && !request.options.rdb_only;
+  if (asks_to_resume && !ContinueOtherStream(request)) {
+    // That queue removes a closed link even without a stream.
+    backups_.Add(std::move(request)).Close("this node has yet to get writes that the replica has");
+    return Schedule();
+  }
+  if (!stream_) StartStream({});
   const bool resumes =
       asks_to_resume && stream_->CanResume(request.id, request.offset) &&
       stream_->backlog().end() - request.offset <= UnsentBytesMax(loop_.settings());
@@ -51,6 +55,21 @@ void SyncServer::Add(SyncRequest request) {
   Schedule();
 }
 
+// A node has one stream, so it continues another only while its own has no replica. Returns false
+// if the replica should ask again soon.
+bool SyncServer::ContinueOtherStream(const SyncRequest& request) {
+  if (!replicas_.links().empty() || (stream_ && request.id == stream_->id())) return true;
+  std::optional<StreamRecord> record =
+      ChangeStream::FindContinuable(worker_.home(), request.id, request.offset);
+  if (!record) return true;
+  EndStream({});
+  StartStream({.record = std::move(record)});
+  if (stream_->broken().empty() && stream_->CanResume(request.id, request.offset)) return true;
+  const bool may_lag = stream_->may_lag();
+  EndStream({});
+  return !may_lag;
+}
+
 void SyncServer::OnClosed(ClientAddress client) {
   replicas_.OnClosed(client);
   backups_.OnClosed(client);
@@ -65,9 +84,7 @@ void SyncServer::OnAcknowledged(ClientAddress client, int64_t offset, int64_t sy
 }
 
 void SyncServer::OnFunctionsChanged() {
-  if (!stream_) return;
-  const scripting::FunctionSetPtr functions = loop_.shared().scripts.functions.Get();
-  stream_->AddChange({"FUNCTION", "RESTORE", scripting::EncodeFunctions(*functions), "FLUSH"});
+  if (stream_) stream_->AddFunctions();
 }
 
 void SyncServer::OnDefinitionsChanged() {
@@ -87,14 +104,14 @@ discovery::SlotSet SyncServer::SlotsToServe() const {
   return slots;
 }
 
-void SyncServer::StartStream(std::optional<MasterPosition> previous) {
+void SyncServer::StartStream(ChangeStream::Origin origin) {
   assert(!stream_);  // Its replicas would continue with the offsets of another stream.
   const auto count_acknowledged = [this](int64_t offset) -> int64_t {
     return std::ranges::count_if(replicas_.links(),
                                  [&](const auto& link) { return link->HasAcknowledged(offset); });
   };
   stream_ = std::make_unique<ChangeStream>(
-      worker_.home(), calls_, SlotsToServe(), std::move(previous),
+      worker_.home(), calls_, SlotsToServe(), std::move(origin),
       ChangeStream::Events{[this] { Schedule(); }, count_acknowledged});
   checked_topology_ = loop_.state().topology;
   pinged_ms_ = loop_.monotonic_ms();
@@ -102,7 +119,7 @@ void SyncServer::StartStream(std::optional<MasterPosition> previous) {
 
 void SyncServer::ContinueStream(const MasterPosition& previous) {
   EndStream("this server was promoted");
-  StartStream(previous);
+  StartStream({.master = previous});
   followed_ms_ = loop_.monotonic_ms();
 }
 
@@ -136,6 +153,9 @@ void SyncServer::Advance() {
     int64_t needed = backlog.end() - BacklogBytesMax(loop_.settings());
     for (const auto& link : replicas_.links()) needed = std::min(needed, link->needed_offset());
     backlog.ReleaseBelow(needed);
+    int64_t kept = INT64_MAX;
+    for (const auto& link : replicas_.links()) kept = std::min(kept, link->kept_offset());
+    if (followed_ms_ != 0) stream_->KeepJournal(kept == INT64_MAX ? 0 : kept);
   }
   PartitionHost* host = loop_.settings().cluster_enabled ? nullptr : hosts_.Find(0);
   if (host != nullptr) host->partition().admission().set_redis_replicas(CountGoodReplicas());
@@ -193,7 +213,7 @@ std::optional<MasterPosition> SyncServer::Position() const {
 bool SyncServer::HasSentAll() const {
   return std::ranges::none_of(replicas_.links(), [this](const auto& link) {
     return link->state() == LinkState::kOnline &&
-           (link->sending() || link->needed_offset() < stream_->backlog().end());
+           (link->sending() || link->needed_offset() < stream_->sendable_end());
   });
 }
 

@@ -42,7 +42,8 @@ class SyncServer {
 
  private:
   discovery::SlotSet SlotsToServe() const;
-  void StartStream(std::optional<MasterPosition> previous);
+  void StartStream(ChangeStream::Origin origin);
+  bool ContinueOtherStream(const SyncRequest& request);
   void CheckStream();
   void Schedule();
   void Advance();

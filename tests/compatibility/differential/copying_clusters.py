@@ -181,10 +181,10 @@ class FromLoomCache(Copying):
         tool = self.follow(others[0], new[0])
         run(first, *fragile_writes(chance, 100))
         first.kill()
-        tool.says("full resynchronisation")
+        tool.says("has replaced the master")
         for _ in range(200):
             run(others[0], *fragile_writes(chance, 20))
-        tool.finish()
+        self.assertNotIn("full resynchronisation", tool.finish())
         self.assert_same(leader(others), new)
 
 

@@ -10,6 +10,7 @@
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/partition_call.h"
+#include "server/partition/execution/stream_record.h"
 
 namespace sim {
 namespace {
@@ -95,7 +96,8 @@ std::string LockWatch::AnyRecord() const {
       const server::Partition& own = replica.host->partition();
       const storage::Database& ledger = own.keyspace().database(storage::kLedgerDatabase);
       const auto lasting = std::ranges::count_if(
-          std::array{server::kSlotRecordKey, server::kReadersKey, server::kStandbyKey},
+          std::array{server::kSlotRecordKey, server::kReadersKey, server::kStandbyKey,
+                     server::kStreamsKey},
           [&](std::string_view key) { return ledger.Find(own.keyspace().Hash(key)) != nullptr; });
       if (own.serving() && std::cmp_greater(ledger.size(), lasting))
         return "a ledger record" + Where(*node, partition);

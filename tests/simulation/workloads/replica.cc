@@ -67,7 +67,8 @@ class FollowingServer {
   }
 
   void Disturb() {
-    if (stage_.random.Percent(5)) master_ = stage_.AnySeat();
+    const bool may_resume = stage_.plan.Has("one-redis") && stage_.plan.partitions == 1;
+    if (stage_.random.Percent(may_resume ? 60 : 5)) master_ = stage_.AnySeat();
     Follow();
     if (stage_.random.Percent(15)) replica_.Call({"CLIENT", "KILL", "TYPE", "master"});
     if (!stage_.random.Percent(10)) return;

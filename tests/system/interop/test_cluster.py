@@ -8,7 +8,7 @@ import samples
 from loomtools import forwarding, resp, server
 from loomtools.case import main
 from loomtools.deployment import ELECTING
-from loomtools.interop import WAIT_SECONDS, Case, Node, replicaof
+from loomtools.interop import WAIT_SECONDS, Case, Node, replicaof, targets
 from loomtools.wait import wait_until
 
 KEYS = [b"counter%d" % n for n in range(100)]
@@ -141,6 +141,45 @@ class Cluster(Case):
         self.eventually(lambda: survivor.answers("SET", "a", 1), "OK")
         samples.change(survivor)
         self.wait_equal(survivor, *replicas.values())
+
+    def test_replicas_of_one_redis_resume_on_another_node(self) -> None:
+        nodes = self.start("cluster-view one-redis", "partitions 1", "repl-ping-replica-period 1")
+        counting = Counting(nodes)
+        samples.fill(nodes[0])
+        for peer, stop in zip(itertools.cycle([*targets(), self.program]), (Node.stop, Node.kill, Node.stop)):
+            self.eventually(lambda: sum(node.call("ROLE")[0] == b"master" for node in nodes), 1)
+            master = next(node for node in nodes if node.call("ROLE")[0] == b"master")
+            survivor = next(node for node in nodes if node is not master)
+            link = self.link(master)
+            replicas = [self.redis(replicaof(link), peer=peer) for _ in range(2)]
+            self.wait_equal(master, *replicas)
+            master.run("PUBLISH news first", samples.load_library(f"library{link.port}"), "INCR after")
+            self.wait_equal(master, *replicas)
+            before = survivor.synchronisations()
+            with samples.repeating(counting.step):
+                counting.wait_for_more()
+                link.target = survivor.port
+                stop(master)
+                counting.wait_for_more()
+            self.wait_equal(survivor, *replicas)
+            self.assertEqual(survivor.synchronisations(), (before[0], before[1] + 2))
+            for replica in replicas:
+                replica.stop()
+            master.start().wait_ready()
+
+    def test_a_replica_that_may_lack_a_function_does_not_resume(self) -> None:
+        nodes = self.start("cluster-view one-redis", "partitions 1")
+        samples.fill(nodes[0])
+        link = self.link(nodes[0])
+        replica = self.redis(replicaof(link))
+        self.wait_equal(nodes[0], replica)
+        with link.down():
+            nodes[0].stop()
+            self.eventually(lambda: nodes[1].answers("INCR", "after") is not None)
+            nodes[1].run(samples.load_library("second"))
+            link.target = nodes[1].port
+        self.wait_equal(nodes[1], replica)
+        self.assertEqual(nodes[1].synchronisations(), (1, 0))
 
     def test_each_nodes_replica_gets_a_message_once_and_after_its_write(self) -> None:
         for settings in (["cluster-view one-redis"], ["cluster-view forwarding", "cluster-share-notifications yes"]):
