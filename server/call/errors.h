@@ -15,6 +15,8 @@ inline constexpr std::string_view kNoMemoryForCommand =
     "maxmemory-work";
 inline constexpr std::string_view kNotUpgradedError =
     "ERR This command can be used once all nodes run a version that knows it";
+inline constexpr std::string_view kMalformedRequest =
+    "ERR The request is malformed, or from another release";
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNoSuchKey = "ERR no such key";
 inline constexpr std::string_view kIndexOutOfRange = "ERR index out of range";

@@ -311,6 +311,7 @@ bool Dispatcher::WaitForSubscribers(const Command& command) {
 
 // Postpones the command until the definitions are deleted, and rejects it if that has failed.
 DispatchOutcome Dispatcher::PrepareFlush(const Command& command) {
+  if (IsStandby(state_.counters.standby_state)) flush_error_ = kReadOnlyReplicaError;
   if (!flush_error_.empty()) {
     Reject(&command, std::exchange(flush_error_, {}));
     return DispatchOutcome::kRejected;

@@ -173,8 +173,7 @@ void ChangesForget(SessionCall& call) {
 
 void ChangesRead(SessionCall& call) {
   std::optional<ChangesRequest> request = base::DecodeFields<ChangesRequest>(call.args[2]);
-  if (!request || !IsWithinLimits(*request))
-    return call.reply.Error("ERR The request is malformed, or from another release");
+  if (!request || !IsWithinLimits(*request)) return call.reply.Error(kMalformedRequest);
   if (!KnowsPartitions(call)) return;
   std::make_shared<LogsRead>(call.node, std::move(*request))->Run(call.session.DeferOutcome());
 }

@@ -1,13 +1,18 @@
 #include "server/commands/standby.h"
 
+#include <functional>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/field_codec.h"
 #include "base/system_random.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
+#include "server/call/errors.h"
 #include "server/call/peer_commands.h"
 #include "server/call/replies.h"
 #include "server/partition/execution/partition_call.h"
@@ -17,38 +22,85 @@ namespace server::commands {
 namespace {
 
 // A standby has all its keys in the first partition.
-void SubmitStandbyStep(SessionCall& call, std::string_view step, bool replies_ok) {
-  if (call.node.state.clustered() && !call.node.topology()->formed)
-    return call.reply.Error("CLUSTERDOWN This node is in no cluster yet");
+void SubmitStandbyStep(Services& node, std::string_view step, OnOutcome answer) {
+  if (node.state.clustered() && !node.topology()->formed)
+    return answer(Outcome::Refused("CLUSTERDOWN This node is in no cluster yet"));
   PartitionCall request = PeerCallOf(kStandbyStep, step);
   SetCaller(request, {.forwards = true}, /*may_span=*/false);
   Deferred command = DeferredOf(std::move(request), /*slot=*/0);
-  command.answer = [replies_ok, answer = call.session.DeferOutcome()](Outcome outcome) {
-    answer(replies_ok && !outcome.is_error() ? Outcome::Replied(OkReply()) : std::move(outcome));
-  };
-  call.node.partitions.Submit(/*partition=*/0, std::move(command));
+  command.answer = std::move(answer);
+  node.partitions.Submit(/*partition=*/0, std::move(command));
 }
 
-void ChangeStandbyRole(SessionCall& call, StandbyStep::Kind kind) {
-  const StandbyStep step{kind, {.serial = base::RandomBits()}};
-  SubmitStandbyStep(call, base::EncodeFields(step), /*replies_ok=*/true);
-}
+// A new role must outlast a power failure whatever appendfsync says, or two clusters could take
+// writes. So the reply waits until a majority has synced its entry.
+class RoleChange final : public std::enable_shared_from_this<RoleChange> {
+ public:
+  RoleChange(Services& node, OnOutcome answer) : node_(node), answer_(std::move(answer)) {}
+
+  void Run(StandbyStep::Kind kind) {
+    const StandbyStep step{kind, {.serial = base::RandomBits()}};
+    SubmitStandbyStep(node_, base::EncodeFields(step),
+                      std::bind_front(&RoleChange::OnCommitted, shared_from_this()));
+  }
+
+ private:
+  void OnCommitted(Outcome outcome) {
+    if (outcome.is_error()) return answer_(std::move(outcome));
+    const std::string_view bulk = resp::BulkOf(outcome.reply).value_or("");
+    const std::optional<StandbyReply> reply = base::DecodeFields<StandbyReply>(bulk);
+    if (!reply || reply->record.state == StandbyState::kNever)
+      return answer_(Outcome::Replied(OkReply()));
+    index_ = reply->index;
+    Poll();
+  }
+
+  void Poll() {
+    constexpr int64_t kPollMs = 10;
+    constexpr int kPollsMax = 1000;
+    const PartitionPlacement* placement =
+        node_.state.clustered() ? node_.state.PlacementOf(0) : nullptr;
+    const std::vector<raft::NodeId> replicas =
+        placement != nullptr ? placement->replicas : std::vector{node_.topology()->self};
+    if (2 * synced_.size() > replicas.size()) return answer_(Outcome::Replied(OkReply()));
+    if (++polls_ == kPollsMax)
+      return answer_(Outcome::Refused("UNCERTAIN The new role is not on the disks yet"));
+    for (const raft::NodeId replica : replicas) {
+      if (synced_.contains(replica)) continue;
+      node_.persistence.ConfirmSync(
+          replica, /*partition=*/0, index_,
+          [self = shared_from_this(), replica] { self->synced_.insert(replica); });
+    }
+    node_.scheduler.After(kPollMs, [self = shared_from_this()] { self->Poll(); });
+  }
+
+  Services& node_;
+  const OnOutcome answer_;
+  raft::Index index_ = 0;
+  std::set<raft::NodeId> synced_;
+  int polls_ = 0;
+};
 
 }  // namespace
 
 void StandbyApply(SessionCall& call) {
   const std::optional<StandbyStep> step = base::DecodeFields<StandbyStep>(call.args[2]);
-  if (!step || step->kind != StandbyStep::Kind::kApply)
-    return call.reply.Error("ERR The request is malformed, or from another release");
-  SubmitStandbyStep(call, call.args[2], /*replies_ok=*/false);
+  if (!step || step->kind != StandbyStep::Kind::kApply) return call.reply.Error(kMalformedRequest);
+  SubmitStandbyStep(call.node, call.args[2], call.session.DeferOutcome());
 }
 
-void StandbyDemote(SessionCall& call) { ChangeStandbyRole(call, StandbyStep::Kind::kDemote); }
+void StandbyDemote(SessionCall& call) {
+  std::make_shared<RoleChange>(call.node, call.session.DeferOutcome())
+      ->Run(StandbyStep::Kind::kDemote);
+}
 
-void StandbyPromote(SessionCall& call) { ChangeStandbyRole(call, StandbyStep::Kind::kPromote); }
+void StandbyPromote(SessionCall& call) {
+  std::make_shared<RoleChange>(call.node, call.session.DeferOutcome())
+      ->Run(StandbyStep::Kind::kPromote);
+}
 
 void StandbyRead(SessionCall& call) {
-  SubmitStandbyStep(call, base::EncodeFields(StandbyStep()), /*replies_ok=*/false);
+  SubmitStandbyStep(call.node, base::EncodeFields(StandbyStep()), call.session.DeferOutcome());
 }
 
 }  // namespace server::commands

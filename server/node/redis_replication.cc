@@ -28,6 +28,8 @@ void RedisReplication::ReplicaOf(const std::optional<MasterAddress>& master, con
   if (master == loop_.settings().replicaof)
     return answer(master ? "+OK Already connected to specified master\r\n" : commands::OkReply());
   if (!master) return Promote(answer);
+  if (host->state().is_standby())
+    return answer(commands::ErrorReply("ERR A standby follows no master: promote it first"));
   Follow(*master, *host);
   answer(commands::OkReply());
 }

@@ -85,6 +85,12 @@ bool StagedValue::OwnsKey(std::string_view key) {
   return key.size() > kStagedPrefix.size() && key.starts_with(kStagedPrefix);
 }
 
+bool StagedValue::MayBeRow(const Item& item) {
+  if (!OwnsKey(item.key())) return false;
+  const char part = item.key()[kStagedPrefix.size()];
+  return item.type() == Type::kString || part == StagedKey::kItem || part == StagedKey::kDeadlines;
+}
+
 std::vector<std::string> StagedValue::Names(const Keyspace& keyspace) {
   std::vector<std::string> names;
   keyspace.database(kLedgerDatabase).Scan(0, SIZE_MAX, [&names](const ItemHead& item) {

@@ -20,6 +20,7 @@ class StagedValue {
 
   // Whether a key of the ledger belongs to a staged value. Such a key may be of any type.
   static bool OwnsKey(std::string_view key);
+  static bool MayBeRow(const Item& item);  // It has such a key, and a type that fits that.
   static std::vector<std::string> Names(const Keyspace& keyspace);
 
   bool exists() const;

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <future>
@@ -18,12 +19,13 @@ namespace {
 
 constexpr uint64_t kStopCheckMs = 100;
 
-volatile std::sig_atomic_t has_stop_signal = 0;
+std::atomic<bool> has_stop_signal = false;
 
 }  // namespace
 
 void CatchStopSignals() {
-  for (const int number : {SIGTERM, SIGINT}) std::signal(number, [](int) { has_stop_signal = 1; });
+  for (const int number : {SIGTERM, SIGINT})
+    std::signal(number, [](int) { has_stop_signal = true; });
 }
 
 ClusterConnection::ClusterConnection(const administration::Context& context,
@@ -78,7 +80,7 @@ server::LinkResult<std::unique_ptr<storage::File>> ClusterConnection::FetchBase(
     return backup::Download(context, &file, {.is_base = true, .stop = stop.get_token()});
   });
   while (fetch.wait_for(std::chrono::milliseconds(kStopCheckMs)) != std::future_status::ready) {
-    if (has_stop_signal != 0) stop.request_stop();
+    if (has_stop_signal) stop.request_stop();
   }
   const administration::Result<backup::Downloaded> download = fetch.get();
   if (!download) return server::FailLink(title_ + ": " + download.error().message);
@@ -93,9 +95,9 @@ server::LinkResult<std::unique_ptr<storage::File>> ClusterConnection::FetchBase(
 
 bool ClusterConnection::Pause(uint64_t duration_ms) {
   const uint64_t end_ms = base::ReadAwakeMs() + duration_ms;
-  for (uint64_t now_ms = 0; has_stop_signal == 0 && (now_ms = base::ReadAwakeMs()) < end_ms;)
+  for (uint64_t now_ms = 0; !has_stop_signal && (now_ms = base::ReadAwakeMs()) < end_ms;)
     poll(nullptr, 0, static_cast<int>(std::min(end_ms - now_ms, kStopCheckMs)));
-  return has_stop_signal == 0;
+  return !has_stop_signal;
 }
 
 }  // namespace standby

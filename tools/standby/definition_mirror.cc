@@ -48,25 +48,31 @@ DefinitionMirror::DefinitionMirror(const administration::Context& context,
       source_(context, source, "the source"),
       standby_(context, context.connector, "the standby") {}
 
-server::LinkResult<void> DefinitionMirror::Fetch() {
-  wanted_.reset();
-  return DefinitionsOf(source_, arguments_).transform([this](server::StampedDefinitions read) {
-    wanted_ = std::move(read);
-  });
+// The question about the position needs a commit, so a node that is cut off cannot answer it.
+server::LinkResult<void> DefinitionMirror::Run(bool precedes_base) {
+  const server::LinkResult<server::StandbyView> view = server::ReadStandby(standby_);
+  if (!view) return std::unexpected(view.error());
+  if (!precedes_base && view->record.state != server::StandbyState::kFollowing) return {};
+  server::LinkResult<server::StampedDefinitions> read = DefinitionsOf(source_, arguments_);
+  if (!read) return std::unexpected(read.error());
+  const server::LinkResult<bool> continues =
+      precedes_base ? server::LinkResult<bool>(true) : server::Continues(source_, view->position);
+  if (!continues) return std::unexpected(continues.error());
+  wanted_ = std::move(*read);
+  return *continues ? Apply() : server::LinkResult<void>();
 }
 
 server::LinkResult<void> DefinitionMirror::Apply() {
-  if (!wanted_) return {};
   const auto present = DefinitionsOf(standby_, arguments_);
   if (!present) return std::unexpected(present.error());
   server::LinkResult<Commands> commands = PlanSetup(*present);
   if (!commands) return std::unexpected(commands.error());
-  if (!std::ranges::is_permutation(present->libraries, wanted_->libraries)) {
+  if (!std::ranges::is_permutation(present->libraries, wanted_.libraries)) {
     const server::LinkResult<Commands> functions = PlanFunctions();
     if (!functions) return std::unexpected(functions.error());
     commands->append_range(*functions);
   }
-  commands->append_range(PlanIndexes(wanted_->indexes, present->indexes));
+  commands->append_range(PlanIndexes(wanted_.indexes, present->indexes));
   if (commands->empty()) return {};
   const server::LinkResult<server::StandbyView> view = server::ReadStandby(standby_);
   if (!view) return std::unexpected(view.error());
@@ -82,10 +88,10 @@ server::LinkResult<void> DefinitionMirror::Apply() {
 // The users that a restore would not change are not deleted either.
 server::LinkResult<DefinitionMirror::Commands> DefinitionMirror::PlanSetup(
     const server::StampedDefinitions& present) {
-  if (present.fields == wanted_->fields) return Commands();
+  if (present.fields == wanted_.fields) return Commands();
   const server::LinkResult<client::Reply> setup = standby_.Ask({"OVERVIEW", "SETUP"});
   if (!setup) return std::unexpected(setup.error());
-  Commands commands = backup::PlanSettings(wanted_->fields, {setup->Get("settings")}).commands;
+  Commands commands = backup::PlanSettings(wanted_.fields, {setup->Get("settings")}).commands;
   std::erase_if(commands, backup::LimitsSizes);  // One step holds many of the source's requests.
   backup::TargetUsers users{.own = standby_.user().empty() ? "default" : standby_.user(),
                             .lists = {{}},
@@ -93,8 +99,8 @@ server::LinkResult<DefinitionMirror::Commands> DefinitionMirror::PlanSetup(
   for (const auto& [field, line] : present.fields) {
     if (field == backup::kUserField) users.lists[0].elements.push_back({.text = line});
   }
-  commands.append_range(backup::PlanUsers(wanted_->fields, users).commands);
-  const std::vector<std::string> wanted_names = backup::UserNamesIn(wanted_->fields);
+  commands.append_range(backup::PlanUsers(wanted_.fields, users).commands);
+  const std::vector<std::string> wanted_names = backup::UserNamesIn(wanted_.fields);
   for (const std::string& name : backup::UserNamesIn(present.fields)) {
     if (name != users.own && !std::ranges::contains(wanted_names, name) &&
         !std::ranges::contains(users.configured.elements, name, &client::Reply::text))
@@ -113,11 +119,11 @@ server::LinkResult<DefinitionMirror::Commands> DefinitionMirror::PlanFunctions()
   const auto code_of = [](const client::Reply& each) { return each.Get("library_code").text; };
   Commands commands;
   for (const client::Reply& library : present->elements) {
-    if (!std::ranges::contains(wanted_->libraries, code_of(library)) &&
+    if (!std::ranges::contains(wanted_.libraries, code_of(library)) &&
         !std::ranges::contains(names->elements, name_of(library), name_of))
       commands.push_back({"FUNCTION", "DELETE", name_of(library)});
   }
-  for (const std::string& code : wanted_->libraries) {
+  for (const std::string& code : wanted_.libraries) {
     if (!std::ranges::contains(present->elements, code, code_of))
       commands.push_back({"FUNCTION", "LOAD", "REPLACE", code});
   }

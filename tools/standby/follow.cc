@@ -1,8 +1,9 @@
 // The command follow.
 #include <algorithm>
-#include <chrono>
-#include <future>
+#include <mutex>
+#include <stop_token>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "base/clock.h"
@@ -14,22 +15,22 @@
 namespace standby {
 namespace {
 
-// Logs a trouble once, and its end.
+// Logs a trouble once, and its end. It has a terminal of its own, for any one thread.
 class TroubleLog {
  public:
-  TroubleLog(administration::Terminal& terminal, std::string relief)
+  TroubleLog(const administration::Terminal& terminal, std::string relief)
       : terminal_(terminal), relief_(std::move(relief)) {}
 
   void Note(const std::string& trouble) {
     if (std::exchange(trouble_, trouble) != trouble)
       terminal_.Note(trouble.empty() ? relief_ : trouble);
   }
-  void Note(const server::LinkError& error) {
-    Note(error.what.empty() ? "" : "Trying again: " + error.what);
+  void NoteResult(const server::LinkResult<void>& result) {
+    Note(result ? "" : "Trying again: " + result.error().what);
   }
 
  private:
-  administration::Terminal& terminal_;
+  administration::Terminal terminal_;
   const std::string relief_;
   std::string trouble_;
 };
@@ -45,85 +46,68 @@ class Follower {
   Status Run() {
     constexpr uint64_t kReadEveryMs = 20;
     constexpr uint64_t kRetryMs = 500;
-    if (const server::LinkResult<void> begun = Begin(); !begun) return Fail(begun.error().what);
+    if (const server::LinkResult<void> begun = BeginIfNew(); !begun)
+      return Fail(begun.error().what);
     CatchStopSignals();
-    for (uint64_t pause_ms = 0; source_.Pause(pause_ms);) {
-      const uint64_t next_ms = base::ReadAwakeMs() + kReadEveryMs;
-      const bool has_fetched = IsMirrorIdle();
+    // Its requests would hold up the changes for several round trips.
+    const std::jthread mirroring([this](const std::stop_token& stop) {
+      while (!stop.stop_requested() && source_.Pause(kRetryMs)) Mirror(/*precedes_base=*/false);
+    });
+    for (uint64_t next_ms = 0; source_.Pause(next_ms - std::min(next_ms, base::ReadAwakeMs()));) {
+      next_ms = base::ReadAwakeMs();
       const server::LinkResult<Outcome> outcome = relay_.Step();
-      if (!outcome && outcome.error().is_final) return Fail(outcome.error().what);
-      if (outcome == Outcome::kWritable) {
-        changes_log_.Note(
-            "Waiting, because this cluster takes writes of its own. loomcache-admin rejoin lets "
-            "the source's data replace its keys.");
-        pause_ms = kRetryMs;
-        continue;
-      }
-      if (!outcome) changes_log_.Note(outcome.error());
-      if (relay_.is_following()) changes_log_.Note(std::string());
-      // Only a source that still has the standby's data may take its users and functions away.
-      if (has_fetched) StartMirror(/*applies=*/relay_.is_following());
-      pause_ms = !outcome ? kRetryMs : next_ms - std::min(next_ms, base::ReadAwakeMs());
-      if (outcome == Outcome::kBehind) pause_ms = 0;
+      if (outcome == Outcome::kCurrent) next_ms += kReadEveryMs;
+      if (relay_.is_following()) changes_log_.Note("");
+      if (outcome && outcome != Outcome::kWritable) continue;
+      next_ms = base::ReadAwakeMs() + kRetryMs;
+      if (outcome) changes_log_.Note(kWaiting);
+      const server::LinkResult<void> status =
+          outcome ? BeginIfNew() : std::unexpected(outcome.error());
+      if (!status && status.error().is_final) return Fail(status.error().what);
+      if (!outcome) changes_log_.NoteResult(status);
     }
     return {};
   }
 
  private:
   using Outcome = server::StandbyRelay::Outcome;
+  static constexpr const char* kWaiting =
+      "Waiting, because this cluster takes writes of its own. loomcache-admin rejoin lets the "
+      "source's data replace its keys.";
 
-  // Only a new cluster becomes a standby without a question. So this command may run on both sides,
-  // and its restart never undoes a promotion.
-  server::LinkResult<void> Begin() {
-    if (const server::LinkResult<void> fetched = mirror_.Fetch(); !fetched) return fetched;
+  // Only a new and empty cluster becomes a standby without a question. So this command may run on
+  // both sides, and never undoes a promotion.
+  server::LinkResult<void> BeginIfNew() {
     const server::LinkResult<server::StandbyView> view = server::ReadStandby(standby_);
     if (!view) return std::unexpected(view.error());
     if (view->record.state != server::StandbyState::kNever) return {};
     const client::Words status = {"OVERVIEW", "STATUS", "BRIEF"};
     const server::LinkResult<client::Reply> own = standby_.Ask(status);
-    const server::LinkResult<client::Reply> other = own ? source_.Ask(status) : own;
+    if (!own) return std::unexpected(own.error());
+    if (own->Get("cluster").Get("keys").integer != 0) return {};
+    const server::LinkResult<client::Reply> other = source_.Ask(status);
     if (!other) return std::unexpected(other.error());
-    if (own->Get("cluster").Get("keys").integer != 0 ||
-        !other->Get("cluster").Get("standby").is_null())
-      return {};
+    if (!other->Get("cluster").Get("standby").is_null()) return {};
     return server::AwaitNewBase(standby_);
   }
 
-  bool IsMirrorIdle() const {
-    return !mirrored_.valid() ||
-           mirrored_.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
-  }
-
-  // Its requests would hold up the changes for several round trips.
-  void StartMirror(bool applies) {
-    constexpr uint64_t kMirrorEveryMs = 500;
-    if (mirrored_.valid()) definitions_log_.Note(mirrored_.get().error_or({}));
-    mirrored_ = std::async(std::launch::async, [this, applies] {
-      const server::LinkResult<void> applied =
-          applies ? mirror_.Apply() : server::LinkResult<void>();
-      source_.Pause(kMirrorEveryMs);
-      const server::LinkResult<void> fetched = mirror_.Fetch();
-      // The relay reports a source that is away.
-      return applied && !fetched && fetched.error().is_final ? fetched : applied;
-    });
-  }
-
-  void MirrorNow() {
-    if (mirrored_.valid()) (void)mirrored_.get();
-    definitions_log_.Note(mirror_.Apply().error_or({}));
+  void Mirror(bool precedes_base) {
+    const std::lock_guard lock(mirror_mutex_);
+    definitions_log_.NoteResult(mirror_.Run(precedes_base));
   }
 
   administration::Terminal& terminal_;
   ClusterConnection source_;
   ClusterConnection standby_;
-  DefinitionMirror mirror_;
   TroubleLog changes_log_{terminal_, "The standby follows its source."};
-  TroubleLog definitions_log_{terminal_, "The standby has the source's definitions again."};
+  std::mutex mirror_mutex_;  // For the next two.
+  DefinitionMirror mirror_;
+  TroubleLog definitions_log_{terminal_,
+                              "The users, settings, functions and indexes follow again."};
   server::StandbyRelay relay_{source_,
                               standby_,
                               {.log = [this](const std::string& line) { terminal_.Note(line); },
-                               .before_load = [this] { MirrorNow(); }}};
-  std::future<server::LinkResult<void>> mirrored_;  // It uses the members above.
+                               .before_load = [this] { Mirror(/*precedes_base=*/true); }}};
 };
 
 }  // namespace

@@ -1,8 +1,10 @@
 // The commands promote, switchover and rejoin.
 #include <algorithm>
+#include <filesystem>
 #include <format>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/clock.h"
@@ -28,6 +30,8 @@ uint64_t LagMsOf(const server::StandbyView& view) {
 
 std::string WhatMayBeMissing(const server::StandbyView& view) {
   if (view.record.until == 0) return "It has no data from a source.";
+  if (view.record.state == StandbyState::kDamaged)
+    return "It is damaged: it lacks some keys, or has a part of a transaction.";
   return "It has the source's writes up to " + backup::MomentText(view.record.until) +
          " UTC. Those of the " + administration::Duration(LagMsOf(view)) + " since may be missing.";
 }
@@ -37,23 +41,20 @@ class LostWrites {
  public:
   explicit LostWrites(std::string path) : path_(std::move(path)) {}
 
-  Status Save(ClusterConnection& cluster, const server::StandbyPosition& position) {
-    const std::string folder = backup::SplitPath(path_).first;
-    Status status = file_.Create(folder);
-    if (!status) return status;
+  // The error of a gap is final.
+  server::LinkResult<void> Save(ClusterConnection& cluster,
+                                const server::StandbyPosition& position) {
+    Status status = file_.Create(backup::SplitPath(path_).first);
+    if (!status) return server::FailLink(status.error().message);
     const auto read =
         server::ForEachLaterWrite(cluster, position, [&](const server::ChangeEffect& effect) {
           status = Add(effect);
           return status ? server::ChangeStatus() : std::unexpected(status.error().message);
         });
-    if (!read && read.error().is_final) {
-      return Fail("the writes that the source lacks cannot be saved: " + read.error().what +
-                  ". Take a backup of this cluster instead, send it CHANGES FORGET " +
-                  position.reader + ", and run this command again");
-    }
-    if (!read) return Fail(read.error().what);
+    if (!read) return read;
     status = file_.Append(bytes_);
-    return status && count_ != 0 ? file_.Publish(path_) : status;
+    if (status) status = file_.Publish(path_);
+    return status ? read : server::FailLink(status.error().message);
   }
 
   uint64_t count() const { return count_; }
@@ -62,11 +63,17 @@ class LostWrites {
  private:
   Status Add(const server::ChangeEffect& effect) {
     constexpr size_t kBufferBytes = 1 << 20;
-    if (effect.command->verb() == server::Verb::kStoreStaged) omitted_keys_.emplace(effect.args[1]);
-    if (effect.command->Has(server::kOwnEffect)) return {};
+    client::Words words(effect.args.begin(), effect.args.end());
+    // The command before may have stored a placeholder for that value.
+    if (effect.command->verb() == server::Verb::kStoreStaged) {
+      omitted_keys_.insert(words[1]);
+      words = {"DEL", words[1]};
+    } else if (effect.command->Has(server::kOwnEffect)) {
+      return {};
+    }
     if (std::exchange(database_, effect.database) != effect.database)
       client::AppendCommand(bytes_, {"SELECT", std::to_string(database_)});
-    client::AppendCommand(bytes_, {effect.args.begin(), effect.args.end()});
+    client::AppendCommand(bytes_, words);
     ++count_;
     return bytes_.size() < kBufferBytes ? Status() : file_.Append(std::exchange(bytes_, {}));
   }
@@ -84,17 +91,27 @@ Status SaveLostWrites(administration::Context& context, ClusterConnection& own,
   const std::string dated = std::format("writes-after-{}.aof", promoted.record.until / 1'000'000);
   const std::string path = context.arguments.Text("output").value_or(dated);
   LostWrites writes(path);
-  if (Status status = writes.Save(own, promoted.position); !status) return status;
-  std::string text = writes.count() == 0 ? "The source has all commands of this cluster.\n"
-                                         : "Saved the commands that the source lacks in " + path +
-                                               ": " + administration::Count(writes.count()) + ".\n";
+  const server::LinkResult<void> saved = writes.Save(own, promoted.position);
+  if (!saved && !saved.error().is_final) return Fail(saved.error().what);
+  // A merge of the partitions drops their logs, but an earlier run has saved the writes before it.
+  std::error_code ignored;
+  if (!saved && !std::filesystem::exists(path, ignored)) {
+    return Fail("the writes that the source lacks cannot be saved: " + saved.error().what +
+                ". Take a backup of this cluster instead, send it CHANGES FORGET " +
+                promoted.position.reader + ", and run this command again");
+  }
+  json["file"] = path;
+  if (!saved) {
+    context.terminal.Print("Kept " + path + ". The writes since it was saved are lost.\n");
+    return {};
+  }
+  std::string text = "Saved the commands that the source lacks in " + path + ": " +
+                     administration::Count(writes.count()) + ".\n";
   for (const std::string& key : writes.omitted_keys())
     text += "Not saved, because it arrived in pieces: " + administration::Printable(key) + "\n";
   context.terminal.Print(text);
   json["saved"] = writes.count();
-  if (writes.count() != 0) json["file"] = path;
-  const auto forgotten = own.Call({"CHANGES", "FORGET", promoted.position.reader});
-  return forgotten ? Status() : Fail(forgotten.error().what);
+  return {};
 }
 
 }  // namespace
@@ -139,7 +156,7 @@ Status SwitchOver(administration::Context& context) {
   DefinitionMirror mirror(context, *connector);
   uint64_t paused_at_ms = base::ReadAwakeMs();
   const server::LinkResult<void> switched = server::SwitchOver(source, standby, [&] {
-    const auto mirrored = mirror.Fetch().and_then([&] { return mirror.Apply(); });
+    const auto mirrored = mirror.Run();
     paused_at_ms = base::ReadAwakeMs();
     return mirrored;
   });
@@ -181,7 +198,7 @@ Status Rejoin(administration::Context& context) {
   if (Status saved = *was_source ? SaveLostWrites(context, own, *other, json) : Status(); !saved)
     return saved;
   const auto status = demoted.and_then([&](auto&&) { return server::AwaitNewBase(own); });
-  if (!status) return Fail(status.error().what);
+  if (!status) return Fail(status.error().what + ". Then run this command again");
   context.terminal.Print(
       "This cluster is a standby now. loomcache-admin follow replaces its data.\n");
   context.terminal.PrintJson(json);

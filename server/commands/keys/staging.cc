@@ -179,8 +179,7 @@ void ApplyStagedDrop(Call& call) { storage::StagedValue(call.keyspace(), call.ar
 
 void ApplyStagedRow(Call& call) {
   auto item = storage::DecodeValue(call.args[1], call.args[2], call.keyspace().hash_seed());
-  if (!item || !storage::StagedValue::OwnsKey(call.args[1]))
-    return call.reply.Error(kBadStagedValue);
+  if (!item || !storage::StagedValue::MayBeRow(**item)) return call.reply.Error(kBadStagedValue);
   storage::Database& ledger = call.keyspace().database(storage::kLedgerDatabase);
   const storage::HashedKey key = call.Hash(call.args[1]);
   ledger.Delete(key);

@@ -434,6 +434,10 @@ void AddStandbyFinding(const Status& status, std::vector<Finding>& findings) {
     findings.push_back({"standby-loading", Severity::kWarning,
                         "This standby serves no keys until it has loaded a full copy.",
                         "Keep loomcache-admin follow running, and read its log."});
+  } else if (status.standby == StandbyState::kDamaged) {
+    findings.push_back({"standby-damaged", Severity::kWarning,
+                        "This standby serves no keys, because some differ from its source's.",
+                        "Read the log of loomcache-admin follow, and check the nodes' memory."});
   } else if (status.standby == StandbyState::kGap) {
     findings.push_back({"standby-gap", Severity::kWarning,
                         "This standby needs a full copy of its source" +

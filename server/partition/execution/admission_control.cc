@@ -43,7 +43,7 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
                                   bool nested) {
   if (!state_.started() || replacing_ || state_.has_unlogged_evictions())
     return Admission::kLoading;
-  if (state_.standby_state() == StandbyState::kLoading && !RunsWithoutBase(command)) [[unlikely]]
+  if (IsIncomplete(state_.standby_state()) && !RunsWithoutBase(command)) [[unlikely]]
     return Admission::kLoading;
   if (entry_.full() && !nested) [[unlikely]]
     entry_.Seal();

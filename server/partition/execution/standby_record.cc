@@ -10,7 +10,7 @@
 namespace server {
 
 std::string_view WordOf(StandbyState state) {
-  constexpr std::string_view kWords[] = {"held", "loading", "following", "gap"};
+  constexpr std::string_view kWords[] = {"held", "loading", "damaged", "following", "gap"};
   assert(IsStandby(state));
   return kWords[std::to_underlying(state) - std::to_underlying(StandbyState::kHeld)];
 }
@@ -23,11 +23,16 @@ StandbyRecord StandbyRecordOf(const storage::Keyspace& keyspace) {
   return std::move(*record);
 }
 
-void SpoilStandbyUnlogged(storage::Keyspace& keyspace) {
-  StandbyRecord record = StandbyRecordOf(keyspace);
-  if (!IsStandby(record.state) || record.state == StandbyState::kLoading) return;
-  record = {StandbyState::kLoading, record.serial + 1, /*until=*/0, std::move(record.position)};
-  const std::string bytes = base::EncodeFields(record);
+StandbyRecord Damaged(StandbyRecord record) {
+  if (record.state != StandbyState::kLoading) record.state = StandbyState::kDamaged;
+  ++record.serial;
+  return record;
+}
+
+void DamageStandbyUnlogged(storage::Keyspace& keyspace) {
+  const StandbyRecord record = StandbyRecordOf(keyspace);
+  if (!IsStandby(record.state)) return;
+  const std::string bytes = base::EncodeFields(Damaged(record));
   const std::string_view marker[] = {kLedgerMarker, kStandbyKey, bytes};
   ApplyLedgerMarker(marker, keyspace);
 }

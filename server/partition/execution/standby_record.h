@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "base/hybrid_clock.h"
+#include "raft/core/types.h"
 
 namespace storage {
 class Keyspace;
@@ -21,12 +22,17 @@ enum class StandbyState : uint8_t {
   kNever,  // The data is its own, as after kPromoted.
   kPromoted,
   kHeld,     // It has stopped its own writes, and has no source yet.
-  kLoading,  // The keys are no state that the source has had.
+  kLoading,  // It has a part of a base.
+  kDamaged,  // An effect has failed, or a restart has dropped keys for lack of memory.
   kFollowing,
   kGap,  // The source's log does not continue its keys.
 };
 
 constexpr bool IsStandby(StandbyState state) { return state >= StandbyState::kHeld; }
+// Whether the keys are no state that the source has had.
+constexpr bool IsIncomplete(StandbyState state) {
+  return state == StandbyState::kLoading || state == StandbyState::kDamaged;
+}
 std::string_view WordOf(StandbyState state);  // For a standby.
 
 struct StandbyRecord {
@@ -59,12 +65,14 @@ struct StandbyStep {
 struct StandbyReply {
   StandbyRecord record = {};  // After the step.
   base::Stamp stamp = 0;      // A reader that has passed it has all writes from before the step.
+  raft::Index index = 0;      // Of the step's entry.
 
-  static auto Fields(auto& self) { return std::tie(self.record, self.stamp); }
+  static auto Fields(auto& self) { return std::tie(self.record, self.stamp, self.index); }
 };
 
 StandbyRecord StandbyRecordOf(const storage::Keyspace& keyspace);
+StandbyRecord Damaged(StandbyRecord record);  // The record that follows such a fault.
 // For a single server whose keys differ from its log. A checkpoint must follow.
-void SpoilStandbyUnlogged(storage::Keyspace& keyspace);
+void DamageStandbyUnlogged(storage::Keyspace& keyspace);
 
 }  // namespace server

@@ -11,15 +11,17 @@
 #include "server/call/errors.h"
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/ledger.h"
+#include "server/partition/execution/log_readers.h"
 #include "storage/keyspace/staged_value.h"
 #include "storage/keyspace/tiering/compressor.h"
 
 namespace server {
 namespace {
 
+// A command that may block logs its result instead, like one that draws a lease.
 bool IsEffect(std::span<const std::string_view> args) {
   const Command* row = args.empty() ? nullptr : CommandOf(args);
-  return row != nullptr && row->handler != nullptr && row->Has(kWrite) &&
+  return row != nullptr && row->handler != nullptr && row->Has(kWrite) && !row->Has(kBlocking) &&
          (!row->Has(kInternal) || row->Has(kOwnEffect)) && ArityFits(*row, args.size());
 }
 
@@ -50,13 +52,10 @@ class StandbyStepRunner {
       case StandbyStep::Kind::kPromote:
         return Promote();
     }
-    return Refuse(kMalformed);
+    return Refuse(commands::kMalformedRequest);
   }
 
  private:
-  static constexpr std::string_view kMalformed =
-      "ERR The request is malformed, or from another release";
-
   static Status Refuse(std::string_view error) { return std::unexpected(std::string(error)); }
 
   // Without a log, a restart would forget the record, and the server would take writes.
@@ -82,14 +81,14 @@ class StandbyStepRunner {
 
   Status Apply() {
     if (!IsStandby(record_.state) || record_.serial != step_.after) return {};
-    if (step_.record.state > StandbyState::kGap) return Refuse(kMalformed);
+    if (step_.record.state > StandbyState::kGap) return Refuse(commands::kMalformedRequest);
     if (Status status = step_.effects.empty() ? Status() : CheckEffects(); !status) return status;
     if (step_.empties) Empty();
     EffectBatchReader reader(step_.effects);
     resp::Parser::Command effect;
     for (int database = 0; !step_.effects.empty() && reader.Next(database, effect);) {
       if (RunEffect(database, effect.args)) continue;
-      Set({StandbyState::kLoading, step_.record.serial + 1, /*until=*/0, step_.record.position});
+      Set(Damaged(record_));
       return Refuse("ERR The standby needs a new base, because " + QuotedName(effect.args) +
                     " has failed");
     }
@@ -106,7 +105,7 @@ class StandbyStepRunner {
       if (database >= storage::kDatabases || !IsEffect(effect.args))
         return Refuse("ERR This release cannot apply " + QuotedName(effect.args));
     }
-    if (!reader.valid()) return Refuse(kMalformed);
+    if (!reader.valid()) return Refuse(commands::kMalformedRequest);
     if (step_.effects.size() > partition_.entry().BytesLeft())
       return Refuse(commands::kTooMuchAtOnce);
     base::Reservation room(partition_.options().memory, base::MemoryUse::kUpkeep);
@@ -129,8 +128,11 @@ class StandbyStepRunner {
         {.command = CommandOf(args), .args = args, .database = database, .is_decided = true});
   }
 
+  // To the readers of this log, incomplete keys would look like a state. They get a gap instead.
   void Set(StandbyRecord record) {
     record_ = std::move(record);
+    if (IsIncomplete(record_.state) && HasReaders(partition_.keyspace()))
+      LogReaders(partition_.state(), partition_.entry()).Set({});
     Ledger(partition_.state(), partition_.entry()).Log(kStandbyKey, base::EncodeFields(record_));
     partition_.state().ReadStandbyState();
   }
@@ -155,8 +157,9 @@ Gate RunStandbyStep(Partition& partition, const StandbyStep& step, bool has_log,
   Ledger(partition.state(), partition.entry()).LogNothing();
   // The open entry will get a higher stamp, and all earlier ones have a lower.
   const base::Stamp stamp = partition.state().clock().Next(partition.state().wall_ms());
-  writer.Bulk(base::EncodeFields(StandbyReply{runner.record(), stamp}));
-  return {.index = partition.entry().last_write()};
+  const raft::Index index = partition.entry().last_write();
+  writer.Bulk(base::EncodeFields(StandbyReply{runner.record(), stamp, index}));
+  return {.index = index};
 }
 
 }  // namespace server

@@ -159,7 +159,7 @@ void ReplicaRecovery::EndReplay() {
   }
   state_.keyspace().set_master_position({});  // Its stream would continue on keys that are gone.
   ForgetReadersUnlogged(state_.keyspace());
-  SpoilStandbyUnlogged(state_.keyspace());
+  DamageStandbyUnlogged(state_.keyspace());
   state_.ReadStandbyState();
   if (!saver_->running()) snapshots_.WantCheckpoint();
 }

@@ -130,6 +130,7 @@ std::expected<std::optional<std::string>, std::string> StandbyFeed::Next() {
   if (ChangeStatus status = writer.Write(taken); !status) return std::unexpected(status.error());
   position_.progress = std::move(chunks_.front().end);
   position_.open = std::move(*open);
+  position_.was_disowned = false;
   if (until > position_.base.some_until) position_.base = {};
   chunk_bytes_ -= chunks_.front().bytes;
   chunks_.pop_front();

@@ -26,10 +26,12 @@ struct StandbyPosition {
   ReadProgress progress = {};  // Without positions, the standby's keys may be replaced.
   BaseMark base = {};          // Until `progress` has passed it.
   std::vector<OpenTransaction> open = {};
+  // The source has lacked this position. It may later say only that its log has run out.
+  bool was_disowned = false;
 
   bool is_attached() const { return !progress.positions.empty(); }
   static auto Fields(auto& self) {
-    return std::tie(self.reader, self.progress, self.base, self.open);
+    return std::tie(self.reader, self.progress, self.base, self.open, self.was_disowned);
   }
 };
 

@@ -23,7 +23,7 @@ LinkResult<StandbyRelay::Outcome> StandbyRelay::Resume() {
   const StandbyState state = view_->record.state;
   if (!IsStandby(state)) return Outcome::kWritable;
   if (state == StandbyState::kHeld) return FailLink("a switchover or rejoin has not finished");
-  if (state == StandbyState::kLoading || !view_->position.is_attached()) return TakeBase();
+  if (IsIncomplete(state) || !view_->position.is_attached()) return TakeBase();
   feed_.emplace(view_->position);
   resumed_at_ = view_->position.progress.until;
   return Follow();
@@ -56,22 +56,25 @@ LinkResult<StandbyRelay::Outcome> StandbyRelay::Follow() {
 LinkResult<StandbyRelay::Outcome> StandbyRelay::OnGap(const std::string& why) {
   feed_.reset();
   if (view_->position.progress.until != resumed_at_) return Outcome::kBehind;
-  if (const StandbyRecord& record = view_->record; record.state != StandbyState::kGap) {
-    const auto marked = Apply({.record = {StandbyState::kGap, 0, record.until, record.position}});
-    if (!marked) return std::unexpected(marked.error());
+  if (view_->record.state != StandbyState::kGap) {
+    if (const LinkResult<void> marked = Mark(StandbyState::kGap); !marked)
+      return std::unexpected(marked.error());
     events_.log("The source's changes have a gap, because " + why + ".");
   }
-  if (const LinkResult<void> status = RefuseOtherData(); !status)
-    return std::unexpected(status.error());
   return TakeBase();
 }
 
 // The standby may be the last copy of what the source has lost.
 LinkResult<void> StandbyRelay::RefuseOtherData() {
-  if (view_->record.state == StandbyState::kLoading || !view_->position.is_attached()) return {};
-  const LinkResult<bool> continues = Continues(source_, view_->position);
-  if (!continues) return std::unexpected(continues.error());
-  if (*continues) return {};
+  StandbyPosition& position = view_->position;
+  if (!position.is_attached()) return {};
+  if (!position.was_disowned) {
+    const LinkResult<bool> continues = Continues(source_, position);
+    if (!continues) return std::unexpected(continues.error());
+    if (*continues) return {};
+    position.was_disowned = true;
+    if (LinkResult<void> marked = Mark(view_->record.state); !marked) return marked;
+  }
   return FailLink(
       "the source may lack data that the standby has, so the standby keeps its keys. Run "
       "loomcache-admin promote to use them, or loomcache-admin rejoin to replace them");
@@ -79,7 +82,11 @@ LinkResult<void> StandbyRelay::RefuseOtherData() {
 
 LinkResult<StandbyRelay::Outcome> StandbyRelay::TakeBase() {
   constexpr uint64_t kPauseMsMax = 300'000;  // Bases that keep failing must not burden the source.
-  if (!source_.Pause(base_pause_ms_)) return Outcome::kBehind;
+  LinkResult<void> status = RefuseOtherData();
+  if (status && !source_.Pause(base_pause_ms_)) return Outcome::kBehind;
+  // Another relay's base will not be loaded now. The attachment is about to replace its reader.
+  if (status) status = Mark(view_->record.state);
+  if (!status) return std::unexpected(status.error());
   StandbyPosition position{OtherReaderName(view_->position.reader)};
   const LinkResult<ReadProgress> start = AttachReader(source_, position.reader);
   if (!start) return std::unexpected(start.error());
@@ -91,7 +98,7 @@ LinkResult<StandbyRelay::Outcome> StandbyRelay::TakeBase() {
   const std::expected<BaseMark, std::string> mark = ReadBaseMark(**file);
   if (!mark) return FailLink("the full copy is of no use: " + mark.error());
   position.base = *mark;
-  LinkResult<void> status = RefuseOtherData();
+  status = RefuseOtherData();
   if (status) status = Load(**file, position);
   if (!status) return std::unexpected(status.error());
   events_.log("The standby has the full copy, and follows the source.");
@@ -119,20 +126,27 @@ LinkResult<void> StandbyRelay::Load(const storage::File& file, const StandbyPosi
   return Apply({.record = {StandbyState::kFollowing, 0, until, base::EncodeFields(position)}});
 }
 
-// It repeats the step for as long as the standby is in trouble. A base is too costly to fetch
-// again.
+LinkResult<void> StandbyRelay::Mark(StandbyState state) {
+  return Apply({.record = {state, 0, view_->record.until, base::EncodeFields(view_->position)}});
+}
+
+// It repeats the step for as long as the standby is in trouble, because a base is too costly to
+// fetch again. A step that the standby can never take ends with an operator's rejoin.
 LinkResult<void> StandbyRelay::Apply(StandbyStep step) {
   constexpr uint64_t kRepeatMs = 500;
   step.after = view_->record.serial;
-  for (std::string trouble;;) {
-    const LinkResult<bool> applied = ApplyStandbyStep(standby_, step);
-    if (applied && !*applied) return FailLink("the standby's position has changed");
-    if (applied) break;
-    if (applied.error().is_final || !standby_.Pause(kRepeatMs))
-      return std::unexpected(applied.error());
+  LinkResult<bool> applied = ApplyStandbyStep(standby_, step);
+  for (std::string trouble; !applied;) {
+    if (applied.error().is_final) return std::unexpected(applied.error());
     if (std::exchange(trouble, applied.error().what) != applied.error().what)
       events_.log("Trying again: " + trouble);
+    if (!standby_.Pause(kRepeatMs)) return std::unexpected(applied.error());
+    const LinkResult<StandbyView> now = ReadStandby(standby_);
+    const bool has_changed = now && now->record.serial != step.after;
+    applied =
+        has_changed ? now->record.serial == step.record.serial : ApplyStandbyStep(standby_, step);
   }
+  if (!*applied) return FailLink("the standby's position has changed");
   view_->record = std::move(step.record);
   return {};
 }

@@ -1,5 +1,5 @@
 // Carries a source's changes to its standby (docs/internals/standby.md). All its state is in the
-// standby's record, so it may end at any time, and two of them do no harm.
+// standby's record, so it may end at any time, and two of them corrupt nothing.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ class StandbyRelay {
     std::function<void()> before_load;  // The base has arrived, and will replace the keys.
   };
   enum class Outcome {
-    kCurrent,   // The source has confirmed the standby's history, and has little more.
+    kCurrent,   // The source has little more.
     kBehind,    // The next step should follow at once.
     kWritable,  // The cluster is no standby, or no longer.
   };
@@ -40,6 +40,7 @@ class StandbyRelay {
   LinkResult<Outcome> TakeBase();
   LinkResult<void> RefuseOtherData();
   LinkResult<void> Load(const storage::File& file, const StandbyPosition& position);
+  LinkResult<void> Mark(StandbyState state);
   LinkResult<void> Apply(StandbyStep step);
 
   ClusterLink& source_;

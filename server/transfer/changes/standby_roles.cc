@@ -29,6 +29,7 @@ LinkResult<void> AwaitStamp(ClusterLink& standby, base::Stamp stamp) {
     const LinkResult<StandbyView> view = ReadStandby(standby);
     if (view && view->record.state == StandbyState::kFollowing && view->record.until >= stamp)
       return {};
+    if (view && !IsStandby(view->record.state)) return FailLink("the standby has been promoted");
   } while (standby.ReadMonotonicMs() < deadline_ms && standby.Pause(kRolePollMs));
   return FailLink("the standby has not caught up: is loomcache-admin follow running?");
 }
@@ -42,7 +43,10 @@ LinkResult<void> TurnSourceAround(ClusterLink& source, ClusterLink& standby) {
   const LinkResult<ReadProgress> start =
       AwaitStamp(standby, held->stamp).and_then([&] { return AttachReader(standby, reader); });
   if (!start) {
-    (void)ReplaceRecord(source, held->record, {StandbyState::kPromoted});
+    // An operator may have promoted the standby meanwhile.
+    if (const LinkResult<StandbyView> other = ReadStandby(standby);
+        other && IsStandby(other->record.state))
+      (void)ReplaceRecord(source, held->record, {StandbyState::kPromoted});
     return std::unexpected(start.error());
   }
   const std::string position = base::EncodeFields(StandbyPosition{reader, *start});
@@ -60,11 +64,12 @@ LinkResult<bool> Follows(const StandbyView& view, ClusterLink& other) {
 LinkResult<void> AwaitNewBase(ClusterLink& cluster) {
   const LinkResult<StandbyView> view = Demote(cluster);
   if (!view) return std::unexpected(view.error());
-  if (view->record.state == StandbyState::kLoading) return {};
+  const StandbyState state =
+      IsIncomplete(view->record.state) ? view->record.state : StandbyState::kGap;
   const std::string& reader = view->position.reader;
   const StandbyPosition position{reader.empty() ? NewReaderName(cluster) : reader};
   return ReplaceRecord(cluster, view->record,
-                       {StandbyState::kGap, 0, view->record.until, base::EncodeFields(position)});
+                       {state, 0, view->record.until, base::EncodeFields(position)});
 }
 
 LinkResult<void> SwitchOver(ClusterLink& source, ClusterLink& standby,

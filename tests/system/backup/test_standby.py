@@ -153,6 +153,7 @@ class Standby(fixture.Backups):
             with resp.Connection(fleet.leader_of(ACCOUNTS[0]).port, timeout=60) as client:
                 client.call_all([("CLUSTER", "SLOTS"), ("FLUSHALL",)])
             left = {account.encode() for account in ACCOUNTS if fleet.leader_of(account).call("EXISTS", account)}
+            self.assertTrue(0 < len(left) < len(ACCOUNTS))
             self.until(lambda: set(standby.call("KEYS", "*")) == left, "the standby has the other keys")
 
     def test_a_switchover_and_its_way_back_lose_nothing_and_copy_nothing(self) -> None:
@@ -210,6 +211,33 @@ class Standby(fixture.Backups):
         self.catch_up(empty, standby)
         self.assertEqual(standby.call("KEYS", "*"), [b"mark"])
 
+    def test_the_standby_of_a_standby_does_not_show_a_base_that_is_being_loaded(self) -> None:
+        source, middle, _ = self.pair()
+        last = self.single(*LOGGED)
+        self.succeeds(last, "rejoin", address_of(middle), "--yes")
+        relay = self.follow(last, address_of(middle))
+        self.catch_up(source, last)
+        self.succeeds(middle, "rejoin", address_of(source), "--yes")
+        relay.await_log("the standby keeps its keys")
+        self.assertEqual(last.call("KEYS", "*"), [b"mark"])
+
+    def test_an_old_source_of_several_partitions_saves_its_writes_before_it_merges(self) -> None:
+        with fixture.running(3, *LOGGED, "--cluster-view", "forwarding", "--partitions", "2",
+                             *fixture.ELECTING) as fleet:
+            old, standby = fleet.servers[0], self.single(*LOGGED)
+            relay = self.follow(standby, address_of(old))
+            self.catch_up(old, standby)
+            relay.stop()
+            self.succeeds(standby, "promote", "--yes")
+            old.call("SET", "late", "write", timeout=60)
+            rejoin = ("rejoin", address_of(standby), "--output", self.file, "--yes")
+            self.fails("partitions 1", old, *rejoin)
+            self.succeeds(old, "partitions", 1, "--yes")
+            self.succeeds(old, *rejoin)
+            self.assertIn(b"late", self.file.read_bytes())
+            self.follow(old, address_of(standby))
+            self.catch_up(standby, old)
+
     def test_the_manuals_user_suffices_over_tls(self) -> None:
         port = free_ports(1)
         source = self.single(*LOGGED, "--tls-port", str(port), *certificates.make(str(self.folder)))
@@ -220,6 +248,8 @@ class Standby(fixture.Backups):
         relay = self.follow(standby, url)
         self.catch_up(source, standby)
         self.assertNotIn("Trying again", relay.log())
+        self.fails("NOPERM", standby, "switchover", url, "--yes")
+        source.call("ACL", "SETUSER", "standby", "+standby")
         self.succeeds(standby, "switchover", url, "--yes")
         self.refuses_writes(source)
 
@@ -231,6 +261,7 @@ class Standby(fixture.Backups):
         self.fails("name the same cluster", source, "follow", address_of(source))
         self.fails("is no standby", source, "promote", "--yes")
         self.fails("no standby that follows that source", source, "switchover", address_of(standby), "--yes")
+        self.assertRaisesRegex(resp.ReplyError, "promote it first", standby.call, "REPLICAOF", "127.0.0.1", source.port)
         self.assertRaisesRegex(resp.ReplyError, "malformed", standby.call, "STANDBY", "APPLY", "text")
         with fixture.running(3, *LOGGED, "--partitions", "2", *fixture.ELECTING) as fleet:
             self.fails("A standby has one partition", fleet.servers[0], "follow", address_of(source))
