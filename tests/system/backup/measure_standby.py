@@ -149,7 +149,8 @@ def drill(folder: pathlib.Path, megabytes: int) -> dict[str, float]:
         writer = Writer([one, two], keys)
         writer.start()
         stack.enter_context(following(two, links[one]))
-        figures["the first copy, s"] = seconds_of(lambda: [await_batch(writer, two) for _ in range(3)])
+        figures["the first copy, s"] = seconds_of(lambda: wait_until(
+            lambda: seconds_of(lambda: await_batch(writer, two)) < 1, WAIT_SECONDS, "the standby has caught up"))
         lags = statistics.quantiles(lags_of(writer, two), n=100)
         figures |= {"lag at the median, ms": 1000 * lags[49], "lag at the p99, ms": 1000 * lags[98]}
 
