@@ -46,8 +46,7 @@ class Follower {
   Status Run() {
     constexpr uint64_t kReadEveryMs = 20;
     constexpr uint64_t kRetryMs = 500;
-    if (const server::LinkResult<void> begun = BeginIfNew(); !begun)
-      return Fail(begun.error().what);
+    if (const server::LinkResult<void> begun = Begin(); !begun) return Fail(begun.error().what);
     CatchStopSignals();
     // Its requests would hold up the changes for several round trips.
     const std::jthread mirroring([this](const std::stop_token& stop) {
@@ -58,11 +57,13 @@ class Follower {
       const server::LinkResult<Outcome> outcome = relay_.Step();
       if (outcome == Outcome::kCurrent) next_ms += kReadEveryMs;
       if (relay_.is_following()) changes_log_.Note("");
-      if (outcome && outcome != Outcome::kWritable) continue;
+      if (outcome && outcome != Outcome::kWritable) {
+        may_begin_ = true;
+        continue;
+      }
       next_ms = base::ReadAwakeMs() + kRetryMs;
       if (outcome) changes_log_.Note(kWaiting);
-      const server::LinkResult<void> status =
-          outcome ? BeginIfNew() : std::unexpected(outcome.error());
+      const server::LinkResult<void> status = outcome ? Begin() : std::unexpected(outcome.error());
       if (!status && status.error().is_final) return Fail(status.error().what);
       if (!outcome) changes_log_.NoteResult(status);
     }
@@ -75,8 +76,15 @@ class Follower {
       "Waiting, because this cluster takes writes of its own. loomcache-admin rejoin lets the "
       "source's data replace its keys.";
 
-  // Only a new and empty cluster becomes a standby without a question. So this command may run on
-  // both sides, and never undoes a promotion.
+  // Only a new and empty cluster becomes a standby without a question: at the start, or in the
+  // place of a standby. So this command may run on both sides, and never undoes a promotion.
+  server::LinkResult<void> Begin() {
+    if (!may_begin_) return {};
+    const server::LinkResult<void> status = BeginIfNew();
+    may_begin_ = !status;
+    return status;
+  }
+
   server::LinkResult<void> BeginIfNew() {
     const server::LinkResult<server::StandbyView> view = server::ReadStandby(standby_);
     if (!view) return std::unexpected(view.error());
@@ -97,6 +105,7 @@ class Follower {
   }
 
   administration::Terminal& terminal_;
+  bool may_begin_ = true;
   ClusterConnection source_;
   ClusterConnection standby_;
   TroubleLog changes_log_{terminal_, "The standby follows its source."};

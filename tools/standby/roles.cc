@@ -1,10 +1,8 @@
 // The commands promote, switchover and rejoin.
 #include <algorithm>
-#include <filesystem>
 #include <format>
 #include <set>
 #include <string>
-#include <system_error>
 #include <utility>
 
 #include "base/clock.h"
@@ -93,18 +91,12 @@ Status SaveLostWrites(administration::Context& context, ClusterConnection& own,
   LostWrites writes(path);
   const server::LinkResult<void> saved = writes.Save(own, promoted.position);
   if (!saved && !saved.error().is_final) return Fail(saved.error().what);
-  // A merge of the partitions drops their logs, but an earlier run has saved the writes before it.
-  std::error_code ignored;
-  if (!saved && !std::filesystem::exists(path, ignored)) {
+  if (!saved) {
     return Fail("the writes that the source lacks cannot be saved: " + saved.error().what +
                 ". Take a backup of this cluster instead, send it CHANGES FORGET " +
                 promoted.position.reader + ", and run this command again");
   }
   json["file"] = path;
-  if (!saved) {
-    context.terminal.Print("Kept " + path + ". The writes since it was saved are lost.\n");
-    return {};
-  }
   std::string text = "Saved the commands that the source lacks in " + path + ": " +
                      administration::Count(writes.count()) + ".\n";
   for (const std::string& key : writes.omitted_keys())
@@ -173,8 +165,8 @@ Status SwitchOver(administration::Context& context) {
   return {};
 }
 
-// The writes are saved even if this cluster cannot be a standby yet. A merge of its partitions
-// would drop their logs.
+// The writes are saved even if this cluster cannot be a standby yet. Its log may run out
+// while its partitions merge.
 Status Rejoin(administration::Context& context) {
   const Result<administration::Connector> connector = ConnectorOfSource(context);
   if (!connector) return std::unexpected(connector.error());

@@ -193,6 +193,16 @@ class Standby(fixture.Backups):
         self.catch_up(standby, source)
         self.assertCountEqual(source.call("KEYS", "*"), [b"mark", b"new"])
 
+    def test_follow_never_demotes_a_source_that_becomes_empty(self) -> None:
+        source, standby, _ = self.pair()
+        self.follow(source, address_of(standby)).await_log("takes writes of its own")
+        self.succeeds(standby, "promote", "--yes")
+        source.call("FLUSHALL")
+        for _ in range(2):
+            reads = source.info("commandstats")["cmdstat_standby|read"]
+            self.until(lambda reads=reads: source.info("commandstats")["cmdstat_standby|read"] != reads, "it looks")
+        self.assertEqual(source.call("SET", "a", 1), "OK")
+
     def test_it_keeps_its_keys_and_users_when_the_source_returns_empty(self) -> None:
         source, standby = self.single(*LOGGED), self.single(*LOGGED)
         source.call("ACL", "SETUSER", "shop", "on", ">secret")
