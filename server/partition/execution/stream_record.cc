@@ -23,9 +23,9 @@ std::vector<StreamRecord> StreamRecordsOf(const storage::Keyspace& keyspace) {
 }  // namespace
 
 std::optional<StreamRecord> FindStreamRecord(const storage::Keyspace& keyspace,
-                                             std::string_view id) {
+                                             std::string_view name) {
   std::vector<StreamRecord> records = StreamRecordsOf(keyspace);
-  const auto found = std::ranges::find(records, id, &StreamRecord::id);
+  const auto found = std::ranges::find(records, name, &StreamRecord::name);
   return found == records.end() ? std::nullopt : std::optional(std::move(*found));
 }
 
@@ -42,7 +42,7 @@ Gate LogStreamNote(Partition& partition, StreamNote note, std::string& reply) {
   }
   writer.Ok();
   std::vector<StreamRecord> records = StreamRecordsOf(partition.keyspace());
-  const auto old = std::ranges::find(records, note.record.id, &StreamRecord::id);
+  const auto old = std::ranges::find(records, note.record.name, &StreamRecord::name);
   if (old != records.end() && old->number >= note.record.number)
     return {.index = entry.last_write()};
   if (old != records.end()) records.erase(old);
@@ -50,7 +50,7 @@ Gate LogStreamNote(Partition& partition, StreamNote note, std::string& reply) {
 
   partition.Seal();
   const std::string number = std::to_string(note.record.number);
-  const std::string_view marker[] = {kStreamMarker, note.record.id, number, note.commands};
+  const std::string_view marker[] = {kStreamMarker, note.record.name, number, note.commands};
   entry.Add(kMarkerDatabase, marker);
   note.record.logged_at = entry.index();
   records.push_back(std::move(note.record));

@@ -1,6 +1,5 @@
 #include "server/transfer/psync/change_stream.h"
 
-#include <fmt/format.h>
 #include <xxhash.h>
 
 #include <algorithm>
@@ -8,7 +7,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
-#include "base/system_random.h"
+#include "server/platform/logging/logging.h"
 #include "server/scripting/function_set.h"
 #include "server/transfer/psync/feed_source.h"
 #include "server/transfer/psync/replica_link.h"
@@ -40,6 +39,10 @@ uint64_t DigestOf(ShardLoop& loop, const DefiningCommands& indexes) {
   return XXH3_64bits(bytes.data(), bytes.size());
 }
 
+MasterPosition AnchorOf(const StreamRecord& record) {
+  return {StreamId{record.name, record.reached_term}.ToString(), record.anchor_offset};
+}
+
 // This node's replica of the only partition, if a stream of it can have a journal.
 PartitionHost* FindJournalled(Shard& home) {
   const ShardState& state = home.state();
@@ -47,7 +50,7 @@ PartitionHost* FindJournalled(Shard& home) {
       state.topology->protocol_version < kProtocolOf050)
     return nullptr;
   PartitionHost* host = home.hosts().FindStarted(0);
-  return host != nullptr && host->state().in_step() ? host : nullptr;
+  return host != nullptr && host->logged() && host->state().in_step() ? host : nullptr;
 }
 
 }  // namespace
@@ -119,10 +122,8 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
       hosts_(home.hosts()),
       log_(home.log()),
       slots_(std::move(slots)),
-      id_(fmt::format("{:016x}{:016x}{:08x}", base::RandomBits(), base::RandomBits(),
-                      base::RandomBits() >> 32)),
-      previous_(origin.record ? MasterPosition{origin.record->id, origin.record->anchor_offset}
-                              : std::move(origin.master)),
+      is_rebuilt_(origin.record.has_value()),
+      previous_(origin.record ? AnchorOf(*origin.record) : std::move(origin.master)),
       events_(std::move(events)),
       backlog_(previous_ ? previous_->offset : 0, *this, loop_.state().command_names,
                loop_.state().memory),
@@ -145,13 +146,16 @@ ChangeStream::ChangeStream(Shard& home, ExportCalls& calls, discovery::SlotSet s
   FollowPartitions();
 }
 
-// By Raft's log matching, a log that has the reached entry has all that the stream had before it.
+// By Raft's log matching, a log that has the reached entry has all that the stream had before it,
+// and no other entries of that term after it.
 std::optional<StreamRecord> ChangeStream::FindContinuable(Shard& home, std::string_view id,
                                                           int64_t offset) {
+  const StreamId asked = StreamId::Parse(id);
   PartitionHost* host = FindJournalled(home);
   std::optional<StreamRecord> record =
-      host != nullptr ? FindStreamRecord(host->keyspace(), id) : std::nullopt;
-  const bool fits = record && record->anchor_offset <= offset &&
+      host != nullptr ? FindStreamRecord(host->keyspace(), asked.name) : std::nullopt;
+  const bool fits = record && asked.term <= record->reached_term &&
+                    record->anchor_offset <= offset &&
                     record->epoch == host->state().slot_record().epoch &&
                     host->state().TermAt(record->reached_index) == record->reached_term &&
                     record->digest == DigestOf(home.loop(), CurrentIndexes(home.state()));
@@ -163,28 +167,33 @@ void ChangeStream::StartJournal(Shard& home, const std::optional<StreamRecord>& 
   PartitionHost* host = FindJournalled(home);
   if (host == nullptr) return;
   const raft::Index commit = host->partition().commit();
-  may_lag_ = record.has_value();
-  if (record && record->logged_at > commit) return Break("this node's replica is behind");
   continued_ = record;
+  if (record && record->logged_at > commit) return Break("this node's replica is behind");
   const raft::Index after =
       record ? record->anchor_index : std::min(commit, host->state().executed());
   Sink::FollowAfter(std::make_shared<Sink>(*this, 0), *host, after);
-  continued_.reset();
-  if (!broken_.empty()) {
-    may_lag_ = false;
-    return;
-  }
-  const raft::Position start{host->state().TermAt(commit).value_or(0), commit};
-  journal_.emplace(home, id_, merger_.EpochOf(0), start, backlog_.end());
+  term_ = host->state().TermAt(commit).value_or(0);
+  if (record && (!broken_.empty() || term_ > record->reached_term)) continued_.reset();
+  if (!broken_.empty()) return;
+  journal_.emplace(home, name_, merger_.EpochOf(0), raft::Position{term_, commit}, backlog_.end());
   if (record) RepeatIndexes();  // The other node may have ended just after a flush.
 }
 
-int64_t ChangeStream::sendable_end() const {
-  return std::min(backlog_.end(), journal_ ? journal_->held_from() : INT64_MAX);
+// Without a log to pass through, replicas still need their PING and their messages.
+void ChangeStream::KeepJournal(int64_t acknowledged) {
+  if (!journal_ || !broken_.empty()) return;
+  if (!journal_->is_refused()) return journal_->Advance(acknowledged, digest_);
+  logging::Warn("replicas of this node cannot resume on another node: the leader has no room");
+  term_ = StreamId::kNoTerm;
+  EndJournal();
 }
 
-void ChangeStream::KeepJournal(int64_t acknowledged) {
-  if (journal_ && broken_.empty()) journal_->Advance(acknowledged, digest_);
+void ChangeStream::EndJournal() {
+  const std::string waiting = journal_->TakeWaiting();
+  journal_.reset();
+  continued_.reset();
+  if (!waiting.empty()) backlog_.AddText(waiting);
+  events_.on_changed();
 }
 
 void ChangeStream::AddText(std::string_view commands, std::string_view lack_of_memory) {
@@ -201,26 +210,39 @@ void ChangeStream::AddText(std::string_view commands, std::string_view lack_of_m
   events_.on_changed();
 }
 
-// The entry began at `begin`. After a move of slots, the stream no longer follows from one log.
-void ChangeStream::AddNote(const EntryMerger::Merged& merged, int64_t begin) {
+// After a move of slots, the stream no longer follows from one log.
+void ChangeStream::AddNote(const EntryMerger::Merged& merged) {
   const std::optional<StreamNote> note = StreamNoteIn(merged.entry);
-  const bool is_own = note && note->record.id == (continued_ ? continued_->id : id_);
+  if (continued_) Continue(merged, note);
+  if (!journal_) return;
+  const bool is_own = note && note->record.name == name_;
   if (is_own && !note->commands.empty()) backlog_.AddText(note->commands);
-  if (continued_) {
-    may_lag_ = merged.entry.term <= continued_->reached_term;
-    if (may_lag_) previous_->offset = backlog_.end();
-    if (merged.epoch == continued_->epoch &&
-        backlog_.end() - continued_->anchor_offset <= UnsentBytesMax(loop_.settings()))
-      return;
-    hosts_.Find(0)->partition().feed().Stop(reader_);
-    return Break("the replica is too far behind");
-  }
-  journal_->OnEntry({merged.entry.term, merged.entry.index}, begin, backlog_.end(),
-                    is_own ? note->record.number : 0);
-  if (merged.epoch == journal_->epoch()) return;
-  const std::string waiting = journal_->TakeWaiting();
-  journal_.reset();
-  if (!waiting.empty()) backlog_.AddText(waiting);
+  term_ = merged.entry.term;
+  journal_->OnEntry({term_, merged.entry.index}, backlog_.end(), is_own ? note->record.number : 0);
+  if (merged.epoch != journal_->epoch()) EndJournal();
+}
+
+// The other stream is rebuilt until the journal begins. Both then stay equal until either has a
+// note with commands. This one's first note follows all that an ended node can have sent.
+void ChangeStream::Continue(const EntryMerger::Merged& merged,
+                            const std::optional<StreamNote>& note) {
+  constexpr int64_t kRebuiltBytesMax = 64 << 20;  // The thread does nothing else meanwhile.
+  const bool has_commands =
+      note && note->record.name == continued_->name && !note->commands.empty();
+  if (has_commands && !journal_) backlog_.AddText(note->commands);
+  const bool differs = merged.entry.term > continued_->reached_term ||
+                       merged.epoch != continued_->epoch ||
+                       (journal_ && (has_commands || (note && note->record.name == name_)));
+  if (!differs) previous_->offset = backlog_.end();
+  if (journal_) return differs ? continued_.reset() : void();
+  if (merged.epoch != continued_->epoch ||
+      backlog_.end() - continued_->anchor_offset >
+          std::min(kRebuiltBytesMax, UnsentBytesMax(loop_.settings())))
+    Break("the replica is too far behind");
+}
+
+bool ChangeStream::MayCatchUpWith(std::string_view id) const {
+  return continued_ && IsPrevious(id);
 }
 
 ChangeStream::~ChangeStream() {
@@ -303,10 +325,10 @@ void ChangeStream::AddEntry(const EntryMerger::Merged& merged) {
     return Break("a database was flushed or swapped");
   if (cut_) cut_->Add({merged.partition, merged.entry.index, begin, backlog_.end(), merged.epoch});
   streamed_[merged.partition] = merged.entry.index;
-  if ((journal_ || continued_) && merged.partition == 0) AddNote(merged, begin);
+  if ((journal_ || continued_) && merged.partition == 0) AddNote(merged);
   // A replica drops its indexes at each flush. Here they outlive a flush in a script, and a newer
   // index may have overtaken the flush.
-  if (scope == EntryScope::kDatabases && !continued_) RepeatIndexes();
+  if (scope == EntryScope::kDatabases && (journal_ || !continued_)) RepeatIndexes();
 }
 
 // The wait counts steps instead of time, because a stalled node announces nothing.
@@ -346,6 +368,8 @@ void ChangeStream::OnSecond(int64_t waiting_bytes_max) {
 
 void ChangeStream::Break(std::string_view reason) {
   broken_ = reason;
+  if (continued_ && !journal_)
+    hosts_.Find(0)->partition().feed().Stop(reader_);  // It would read on.
   events_.on_changed();
 }
 
@@ -370,8 +394,8 @@ void ChangeStream::AddIndexChanges() {
   if (WithholdsIndexes()) return;
   if (std::exchange(has_withheld_indexes_, false)) RepeatIndexes();
   const DefiningCommands before = std::exchange(indexes_, CurrentIndexes(loop_.state()));
+  digest_ = DigestOf(loop_, indexes_);  // It also covers repl-search-indexes.
   if (before == indexes_) return;
-  digest_ = DigestOf(loop_, indexes_);
   probes_.clear();  // WAIT covers a change. Repetitions could put it off forever.
   AddIndexCommands(IndexChanges(before, indexes_));
 }
@@ -385,10 +409,19 @@ void ChangeStream::AddIndexCommands(const DefiningCommands& commands) {
     AddText(EncodeCommand(command), "this server lacks the memory to pass on its search indexes");
 }
 
-bool ChangeStream::CanResume(std::string_view id, int64_t offset) {
+// A replica may have missed the last change of the other node's id.
+bool ChangeStream::IsPrevious(std::string_view id) const {
+  if (!previous_) return false;
+  const StreamId asked = StreamId::Parse(id);
+  const StreamId known = StreamId::Parse(previous_->id);
+  return id == previous_->id ||
+         (is_rebuilt_ && asked.name == known.name && asked.term < known.term);
+}
+
+bool ChangeStream::CanResume(std::string_view id, int64_t offset, bool adopts_id) {
   backlog_.ForgetReleased();
   const bool same_history =
-      id == id_ || (previous_ && id == previous_->id && offset <= previous_->offset);
+      HasHadId(id) || (adopts_id && IsPrevious(id) && offset <= previous_->offset);
   return same_history && offset >= std::max(backlog_.begin(), resumable_offset_) &&
          offset <= backlog_.end();
 }

@@ -21,6 +21,7 @@
 #include "server/shard/shard.h"
 #include "server/transfer/psync/message_feed.h"
 #include "server/transfer/psync/remote_feeds.h"
+#include "server/transfer/psync/stream_id.h"
 #include "server/transfer/psync/stream_journal.h"
 #include "server/transfer/redis/entry_merger.h"
 #include "server/transfer/redis/master_position.h"
@@ -48,10 +49,12 @@ class ChangeStream final : private RetainedLogs {
   // The record of a stream that this node can rebuild from its log, from `offset` on.
   static std::optional<StreamRecord> FindContinuable(Shard& home, std::string_view id,
                                                      int64_t offset);
-  // Whether the stream that it continues may be ahead of this node's replica.
-  bool may_lag() const { return may_lag_; }
+  // Whether `id` names a stream that this one continues, and of which it may get more.
+  bool MayCatchUpWith(std::string_view id) const;
 
-  const std::string& id() const { return id_; }
+  // With a journal, it changes with the term. The older ones stay valid on this node.
+  std::string id() const { return StreamId{name_, term_}.ToString(); }
+  bool HasHadId(std::string_view id) const { return StreamId::Parse(id).name == name_; }
   const std::optional<MasterPosition>& previous() const { return previous_; }
   const discovery::SlotSet& slots() const { return slots_; }
   std::vector<uint32_t> Partitions() const;  // Those that own them in this node's map.
@@ -60,8 +63,6 @@ class ChangeStream final : private RetainedLogs {
   std::string_view broken() const { return broken_; }
 
   void AddCommand(std::initializer_list<std::string_view> args);
-  // The end of what replicas may get now.
-  int64_t sendable_end() const;
   // Call it after each change, while there are replicas. All have the stream up to `acknowledged`.
   void KeepJournal(int64_t acknowledged);
 
@@ -76,7 +77,8 @@ class ChangeStream final : private RetainedLogs {
   // Call it every second. The stream breaks if more than `waiting_bytes_max` are held up.
   void OnSecond(int64_t waiting_bytes_max);
 
-  bool CanResume(std::string_view id, int64_t offset);
+  // A replica that keeps its id would count this stream's bytes as those of the previous one.
+  bool CanResume(std::string_view id, int64_t offset, bool adopts_id);
   // Whether a single server's keyspace equals the end of the stream.
   bool IsComplete();
 
@@ -104,7 +106,10 @@ class ChangeStream final : private RetainedLogs {
 
   void StartJournal(Shard& home, const std::optional<StreamRecord>& record);
   void AddText(std::string_view commands, std::string_view lack_of_memory);
-  void AddNote(const EntryMerger::Merged& merged, int64_t begin);
+  void AddNote(const EntryMerger::Merged& merged);
+  void Continue(const EntryMerger::Merged& merged, const std::optional<StreamNote>& note);
+  void EndJournal();
+  bool IsPrevious(std::string_view id) const;
   void OnFeedStarted(uint32_t partition, raft::Index index);
   void OnFeedEnded(uint32_t partition);
   void OnEntries(uint32_t partition, std::vector<raft::Entry> entries);
@@ -126,8 +131,10 @@ class ChangeStream final : private RetainedLogs {
   HostTable& hosts_;
   ShardLog& log_;
   const discovery::SlotSet slots_;
-  const std::string id_;
+  const std::string name_ = StreamId::NewName();
+  raft::Term term_ = StreamId::kNoTerm;
   const uint64_t reader_ = base::RandomBits();  // Its name in the feeds of partitions.
+  const bool is_rebuilt_;                       // `previous_` is the stream of another node.
   std::optional<MasterPosition> previous_;
   const Events events_;
   Backlog backlog_;
@@ -148,8 +155,7 @@ class ChangeStream final : private RetainedLogs {
   DefiningCommands indexes_;               // As of the end of the stream.
   bool has_withheld_indexes_ = false;      // They are due once repl-search-indexes allows it.
   uint64_t digest_;                        // See StreamRecord.
-  std::optional<StreamRecord> continued_;  // While the constructor rebuilds its stream.
-  bool may_lag_ = false;
+  std::optional<StreamRecord> continued_;  // While both streams have the same bytes.
   std::optional<StreamJournal> journal_;
   MessageFeed messages_;
   RemoteFeeds remote_;

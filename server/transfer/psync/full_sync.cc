@@ -17,7 +17,6 @@ FullSync::FullSync(RdbWorker& worker, ExportCalls& calls, ChangeStream* stream,
       slots_(stream != nullptr ? stream->slots() : discovery::SlotSet::All()),
       done_(std::move(done)),
       began_ms_(worker.loop().monotonic_ms()) {
-  result_.id = stream != nullptr ? stream->id() : std::string(40, '0');
   Begin();
 }
 
@@ -104,6 +103,8 @@ BaseMark FullSync::MarkOf(const CheckpointSet& set) const {
 // The libraries may be newer than the cut. That is harmless, because the stream replaces them all
 // at each change.
 void FullSync::Export(const RdbWorker::ReadersPtr& readers, std::optional<BaseMark> base) {
+  // The stream has passed the cut, so its id covers the terms of the file.
+  result_.id = stream_ != nullptr ? stream_->id() : std::string(StreamId::kSize, '0');
   ExportOptions options = worker_.CurrentExportOptions(/*for_replica=*/!options_.rdb_only);
   options.for_valkey = options_.valkey_9;
   options.base = std::move(base);

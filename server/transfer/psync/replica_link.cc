@@ -35,6 +35,7 @@ void ReplicaLink::Resume(const std::string& id) {
   assert(state_ == State::kQueued);
   logging::Info("replica {} resumes offset={}", name(), request_.offset);
   state_ = State::kOnline;
+  id_ = id;
   offset_ = first_offset_ = request_.offset;
   header_ = request_.options.psync2 ? "+CONTINUE " + id + "\r\n" : "+CONTINUE\r\n";
 }
@@ -49,6 +50,7 @@ void ReplicaLink::Prepare(int64_t stream_offset) {
 void ReplicaLink::Transfer(const SyncFile& file) {
   assert(state_ == State::kPreparing);  // Only then has the backlog kept its changes.
   state_ = State::kTransferring;
+  id_ = file.id;
   file_ = file;
   if (!request_.options.rdb_only) offset_ = first_offset_ = file.cut.offset;
   if (request_.psync)
@@ -75,10 +77,18 @@ void ReplicaLink::Send() {
   if (state_ == State::kTransferring) SendFile();
 }
 
-void ReplicaLink::Send(Backlog& backlog, int64_t end) {
-  if (ExceedsLimit(backlog.end() - offset_)) Close("it exceeds client-output-buffer-limit");
+void ReplicaLink::Send(Backlog& backlog, std::string_view id) {
+  const int64_t end = backlog.end();
+  if (ExceedsLimit(end - offset_)) Close("it exceeds client-output-buffer-limit");
   if (state_ != State::kOnline || !header_.empty()) return Send();
-  if (sending_ || offset_ >= end) return;
+  if (sending_) return;
+  // Other replicas never resume on another node. An acknowledgement shows that the file has
+  // arrived.
+  if (request_.psync && request_.options.psync2 && id != id_) {
+    if (HasAcknowledged(0)) Close("the stream has a new id, with which it will resume");
+    return;
+  }
+  if (offset_ >= end) return;
 
   // One event loop iteration may add much, so the chunks grow until the replica keeps pace.
   const int64_t unsent = end - offset_;

@@ -30,10 +30,10 @@ class ReplicaLink {
   void Transfer(const SyncFile& file);
   void Close(std::string_view reason);
 
-  // Both send the next chunk if they can. The second also sends the stream up to `end`, and closes
-  // the link at client-output-buffer-limit.
+  // Both send the next chunk if they can. The second also sends the stream, and closes the link
+  // at client-output-buffer-limit, or so that the replica learns the stream's new id.
   void Send();
-  void Send(Backlog& backlog, int64_t end);
+  void Send(Backlog& backlog, std::string_view id);
   void OnAcknowledged(int64_t offset, int64_t synced);
   void OnSecond();
 
@@ -61,6 +61,7 @@ class ReplicaLink {
   State state_ = State::kQueued;
   bool sending_ = false;
   std::string header_;  // It precedes the file or the stream.
+  std::string id_;      // The one that the replica was told.
   SyncFile file_;
   uint64_t file_sent_bytes_ = 0;
   int64_t offset_ = INT64_MAX;

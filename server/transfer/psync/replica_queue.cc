@@ -28,8 +28,9 @@ void ReplicaQueue::CloseAll(std::string_view reason) {
 
 void ReplicaQueue::Advance(ChangeStream* stream) {
   using State = ReplicaLink::State;
+  const std::string id = stream != nullptr ? stream->id() : "";
   for (const auto& link : links_)
-    stream != nullptr ? link->Send(stream->backlog(), stream->sendable_end()) : link->Send();
+    stream != nullptr ? link->Send(stream->backlog(), id) : link->Send();
   std::erase_if(links_, [](const auto& link) { return link->state() == State::kClosed; });
   const auto find = [this](State state) {
     return std::ranges::find(links_, state, &ReplicaLink::state);

@@ -1,5 +1,6 @@
 #include "server/transfer/psync/stream_journal.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/field_codec.h"
@@ -8,28 +9,29 @@
 
 namespace server {
 
-StreamJournal::StreamJournal(Shard& home, std::string id, discovery::SlotEpoch epoch,
+StreamJournal::StreamJournal(Shard& home, std::string name, discovery::SlotEpoch epoch,
                              raft::Position start, int64_t offset)
     : loop_(home.loop()),
       partitions_(home.services().partitions),
-      record_{.id = std::move(id), .epoch = epoch},
+      record_{.name = std::move(name), .epoch = epoch},
       reached_(start),
       offset_(offset),
-      anchors_{{start.index, offset}},
-      held_{{start.term, offset}} {}
+      anchors_{{start.index, offset}} {}
 
 std::string StreamJournal::TakeWaiting() { return std::move(sent_) + queued_; }
 
-void StreamJournal::OnEntry(raft::Position entry, int64_t begin, int64_t end,
-                            uint64_t note_number) {
-  if (entry.term != reached_.term) held_.push_back({entry.term, begin});
+void StreamJournal::OnEntry(raft::Position entry, int64_t offset, uint64_t note_number) {
   reached_ = entry;
-  offset_ = end;
+  offset_ = offset;
   if (!awaits_note_ || note_number != record_.number) return;
   awaits_note_ = false;
-  resend_ms_ = UINT64_MAX;
+  resend_ms_ = refused_since_ms_ = UINT64_MAX;
   sent_ = std::string();
-  while (!held_.empty() && held_.front().term <= record_.reached_term) held_.pop_front();
+}
+
+bool StreamJournal::is_refused() const {
+  constexpr uint64_t kPatienceMs = 5000;
+  return refused_since_ms_ != UINT64_MAX && loop_.monotonic_ms() > refused_since_ms_ + kPatienceMs;
 }
 
 // A new anchor each second bounds what another node must read again.
@@ -45,8 +47,9 @@ void StreamJournal::Advance(int64_t acknowledged, uint64_t digest) {
   while (anchors_.size() > 1 && anchors_[1].offset <= acknowledged) anchors_.pop_front();
   if (awaits_note_ && now_ms >= resend_ms_) Send();
   const Anchor anchor = anchors_.front();
-  if (awaits_note_ || (queued_.empty() && held_.empty() && anchor.index == record_.anchor_index))
-    return;
+  const bool is_current = record_.number != 0 && reached_.term == record_.reached_term &&
+                          anchor.index == record_.anchor_index;
+  if (awaits_note_ || (queued_.empty() && is_current)) return;
   ++record_.number;
   record_.digest = digest;
   record_.anchor_index = anchor.index;
@@ -58,17 +61,22 @@ void StreamJournal::Advance(int64_t acknowledged, uint64_t digest) {
   Send();
 }
 
-// The leader logs a number only once, so the note may be sent again after any failure.
+// The leader logs a number only once, so the note is sent until it arrives in an entry. Even after
+// OK, a majority may lose it.
 void StreamJournal::Send() {
-  constexpr uint64_t kResendMs = 100;
+  constexpr uint64_t kAfterErrorMs = 100;
+  constexpr uint64_t kAfterOkMs = 1000;
   resend_ms_ = UINT64_MAX;
   PartitionCall call =
       PeerCallOf(commands::kStreamNote, base::EncodeFields(StreamNote{record_, sent_}));
   SetCaller(call, {.forwards = true}, /*may_span=*/false);
   Deferred note = DeferredOf(std::move(call), /*slot=*/0);
   note.answer = lifetime_.Guard([this, number = record_.number](const Outcome& outcome) {
-    if (outcome.is_error() && number == record_.number)
-      resend_ms_ = loop_.monotonic_ms() + kResendMs;
+    if (!awaits_note_ || number != record_.number) return;
+    const uint64_t now_ms = loop_.monotonic_ms();
+    resend_ms_ = now_ms + (outcome.is_error() ? kAfterErrorMs : kAfterOkMs);
+    const bool lacks_room = outcome.is_error() && outcome.is_final();
+    refused_since_ms_ = lacks_room ? std::min(refused_since_ms_, now_ms) : UINT64_MAX;
   });
   partitions_.Submit(/*partition=*/0, std::move(note));
 }

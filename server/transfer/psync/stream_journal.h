@@ -17,7 +17,7 @@ namespace server {
 class StreamJournal {
  public:
   // The stream has `offset` after the entry at `start`.
-  StreamJournal(Shard& home, std::string id, discovery::SlotEpoch epoch, raft::Position start,
+  StreamJournal(Shard& home, std::string name, discovery::SlotEpoch epoch, raft::Position start,
                 int64_t offset);
 
   discovery::SlotEpoch epoch() const { return record_.epoch; }
@@ -26,21 +26,17 @@ class StreamJournal {
   size_t waiting_bytes() const { return queued_.size() + sent_.size(); }
   std::string TakeWaiting();  // It ends the journal.
 
-  // Call it for each entry, which has the bytes from `begin` to `end`. `note_number` is 0 unless
+  // Call it for each entry, after which the stream has `offset`. `note_number` is 0 unless
   // the entry has a note of this stream.
-  void OnEntry(raft::Position entry, int64_t begin, int64_t end, uint64_t note_number);
+  void OnEntry(raft::Position entry, int64_t offset, uint64_t note_number);
   // Logs a note if one is due. All replicas have the stream up to `acknowledged`.
   void Advance(int64_t acknowledged, uint64_t digest);
-  // From this offset on, another node could not tell the stream from one with lost entries.
-  int64_t held_from() const { return held_.empty() ? INT64_MAX : held_.front().offset; }
+  // Whether the leader has had no room for a note for several seconds.
+  bool is_refused() const;
 
  private:
   struct Anchor {
     raft::Index index;
-    int64_t offset;
-  };
-  struct TermStart {
-    raft::Term term;
     int64_t offset;
   };
 
@@ -52,11 +48,11 @@ class StreamJournal {
   raft::Position reached_;
   int64_t offset_;              // After `reached_`.
   std::deque<Anchor> anchors_;  // The first is the record's, or the next one.
-  std::deque<TermStart> held_;  // The terms that no logged record names.
   std::string queued_;
   std::string sent_;
   bool awaits_note_ = false;
   uint64_t resend_ms_ = UINT64_MAX;
+  uint64_t refused_since_ms_ = UINT64_MAX;
   uint64_t next_anchor_ms_ = 0;
   base::Lifetime lifetime_;
 };

@@ -33,14 +33,16 @@ void SyncServer::Add(SyncRequest request) {
   }
   CheckStream();
   const bool asks_to_resume = request.psync && request.id != "?" && !request.options.rdb_only;
-  if (asks_to_resume && !ContinueOtherStream(request)) {
+  if (asks_to_resume) ContinueOtherStream(request);
+  if (asks_to_resume && IsAhead(request)) {
     // That queue removes a closed link even without a stream.
     backups_.Add(std::move(request)).Close("this node has yet to get writes that the replica has");
     return Schedule();
   }
+  CheckStream();
   if (!stream_) StartStream({});
   const bool resumes =
-      asks_to_resume && stream_->CanResume(request.id, request.offset) &&
+      asks_to_resume && CanResume(request) &&
       stream_->backlog().end() - request.offset <= UnsentBytesMax(loop_.settings());
   ++(resumes ? syncs_.partial : syncs_.full);
   if (asks_to_resume && !resumes) ++syncs_.partial_refused;
@@ -55,19 +57,27 @@ void SyncServer::Add(SyncRequest request) {
   Schedule();
 }
 
-// A node has one stream, so it continues another only while its own has no replica. Returns false
-// if the replica should ask again soon.
-bool SyncServer::ContinueOtherStream(const SyncRequest& request) {
-  if (!replicas_.links().empty() || (stream_ && request.id == stream_->id())) return true;
+bool SyncServer::CanResume(const SyncRequest& request) const {
+  return stream_ && stream_->CanResume(request.id, request.offset, request.options.psync2);
+}
+
+// Such a replica should ask again soon.
+bool SyncServer::IsAhead(const SyncRequest& request) const {
+  return stream_ && request.options.psync2 && stream_->MayCatchUpWith(request.id) &&
+         (!stream_->broken().empty() || request.offset > stream_->previous()->offset);
+}
+
+// A node has one stream, so it continues another only while its own has no replica.
+void SyncServer::ContinueOtherStream(const SyncRequest& request) {
+  if (!request.options.psync2 || !replicas_.links().empty() || CanResume(request) ||
+      IsAhead(request) || (stream_ && stream_->HasHadId(request.id)))
+    return;
   std::optional<StreamRecord> record =
       ChangeStream::FindContinuable(worker_.home(), request.id, request.offset);
-  if (!record) return true;
+  if (!record) return;
   EndStream({});
   StartStream({.record = std::move(record)});
-  if (stream_->broken().empty() && stream_->CanResume(request.id, request.offset)) return true;
-  const bool may_lag = stream_->may_lag();
-  EndStream({});
-  return !may_lag;
+  followed_ms_ = loop_.monotonic_ms();
 }
 
 void SyncServer::OnClosed(ClientAddress client) {
@@ -213,7 +223,7 @@ std::optional<MasterPosition> SyncServer::Position() const {
 bool SyncServer::HasSentAll() const {
   return std::ranges::none_of(replicas_.links(), [this](const auto& link) {
     return link->state() == LinkState::kOnline &&
-           (link->sending() || link->needed_offset() < stream_->sendable_end());
+           (link->sending() || link->needed_offset() < stream_->backlog().end());
   });
 }
 

@@ -43,7 +43,9 @@ class SyncServer {
  private:
   discovery::SlotSet SlotsToServe() const;
   void StartStream(ChangeStream::Origin origin);
-  bool ContinueOtherStream(const SyncRequest& request);
+  bool CanResume(const SyncRequest& request) const;
+  bool IsAhead(const SyncRequest& request) const;
+  void ContinueOtherStream(const SyncRequest& request);
   void CheckStream();
   void Schedule();
   void Advance();

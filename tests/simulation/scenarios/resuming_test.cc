@@ -28,6 +28,13 @@ class Resuming {
       return Ask(kReplica, {"GET", "text"}) == Ask(seat, {"GET", "text"});
     });
   }
+  void RecoverOn(Seat survivor, const Fleet::Seats& lost) {
+    fleet.Kill(lost);
+    fleet.cluster.network.ResetConnections(survivor);
+    fleet.cluster.network.Heal();
+    fleet.Run(10 * kSecond);
+    Ask(survivor, {"CLUSTER", "FORGET", fleet.Name(lost[0]), fleet.Name(lost[1]), "FORCE"});
+  }
   bool WasCopiedBy(Seat seat) { return fleet.Logged(seat, "needs a full synchronisation"); }
 
   Fleet fleet;
@@ -53,6 +60,72 @@ TEST_CASE("resuming: a replica continues on each node in turn, whichever has led
   CHECK_FALSE(rig.WasCopiedBy(3));
 }
 
+TEST_CASE("resuming: a replica stays with its node through a new term, and then moves on") {
+  Resuming rig({.traits = {"one-redis", "forwarding"}, .partitions = 1});
+  const Seat leader = rig.fleet.Leader(0);
+  const Seat follower = leader % 3 + 1;
+  const Seat third = follower % 3 + 1;
+  rig.Follow(follower);
+  CHECK(rig.PassesOn(follower, "first"));
+  rig.fleet.Kill({leader});
+  CHECK(rig.PassesOn(follower, "second"));
+  CHECK(rig.fleet.Logged(follower, "resumes"));
+  rig.fleet.StartStopped();
+  rig.fleet.Kill({follower});
+  rig.Follow(third);
+  CHECK(rig.PassesOn(third, "third"));
+  CHECK_FALSE(rig.WasCopiedBy(third));
+}
+
+TEST_CASE("resuming: a replica gets its PING while the disks are full, and then a full copy") {
+  Resuming rig({.traits = {"one-redis", "forwarding"}, .partitions = 1});
+  const Seat leader = rig.fleet.Leader(0);
+  const Seat other = leader % 3 + 1;
+  const auto fill_disks = [&](bool are_full) {
+    for (const Seat seat : {1, 2, 3})
+      rig.fleet.node(seat).disk().faults().no_space_to_create = are_full;
+  };
+  rig.Follow(leader);
+  CHECK(rig.PassesOn(leader, "first"));
+  fill_disks(true);
+  CHECK(rig.fleet.Until([&] {
+    const Words write = {"SET", "filler", std::string(100'000, 'x')};
+    return Client(rig.fleet.cluster, leader).Call(write).text.starts_with("MISCONF");
+  }));
+  rig.fleet.Run(100 * kSecond);
+  CHECK(rig.fleet.Logged(leader, "cannot resume on another node"));
+  CHECK(rig.Ask(Resuming::kReplica, {"INFO", "replication"}).contains("master_link_status:up"));
+  fill_disks(false);
+  CHECK(rig.PassesOn(leader, "second"));
+  rig.Follow(other);
+  CHECK(rig.PassesOn(other, "third"));
+  CHECK(rig.WasCopiedBy(other));
+}
+
+TEST_CASE("resuming: a replica with writes of a lost term does not take an older tail for them") {
+  Resuming rig({.traits = {"one-redis", "forwarding"},
+                .partitions = 1,
+                .settings = {{"repl-ping-replica-period", "1000"}, {"repl-timeout", "2000"}},
+                .keeps_data = false});
+  const Seat survivor = rig.fleet.Leader(0);
+  const Seat master = survivor % 3 + 1;
+  const Seat third = master % 3 + 1;
+  rig.Follow(master);
+  CHECK(rig.PassesOn(master, "first"));
+  rig.fleet.Run(3 * kSecond);
+  rig.fleet.cluster.network.Isolate(survivor);
+  Client(rig.fleet.cluster, survivor).Call({"APPEND", "text", "tail"});
+  rig.fleet.Run(3 * kSecond);
+  rig.Ask(master, {"APPEND", "text", "lost"});
+  CHECK(rig.fleet.Until([&] {
+    return rig.Ask(Resuming::kReplica, {"GET", "text"}) == "firstlost";
+  }));
+  rig.RecoverOn(survivor, {master, third});
+  rig.Follow(survivor);
+  CHECK(rig.PassesOn(survivor, "later"));
+  CHECK(rig.Ask(survivor, {"GET", "text"}) == "firsttaillater");
+}
+
 TEST_CASE("resuming: a replica with writes that the cluster has lost gets a full copy") {
   Resuming rig({.traits = {"one-redis", "forwarding"}, .partitions = 1, .keeps_data = false});
   const Seat leader = rig.fleet.Leader(0);
@@ -66,11 +139,7 @@ TEST_CASE("resuming: a replica with writes that the cluster has lost gets a full
   CHECK(rig.fleet.Until([&] {
     return rig.Ask(Resuming::kReplica, {"GET", "text"}) == "firstlost";
   }));
-  rig.fleet.Kill({leader, third});
-  rig.fleet.cluster.network.ResetConnections(survivor);
-  rig.fleet.cluster.network.Heal();
-  rig.fleet.Run(10 * kSecond);
-  rig.Ask(survivor, {"CLUSTER", "FORGET", rig.fleet.Name(leader), rig.fleet.Name(third), "FORCE"});
+  rig.RecoverOn(survivor, {leader, third});
   rig.Ask(survivor, {"APPEND", "text", "anew"});  // The stream has the same offset again.
   rig.Follow(survivor);
   CHECK(rig.PassesOn(survivor, "later"));

@@ -146,7 +146,7 @@ class Cluster(Case):
         nodes = self.start("cluster-view one-redis", "partitions 1", "repl-ping-replica-period 1")
         counting = Counting(nodes)
         samples.fill(nodes[0])
-        for peer, stop in zip(itertools.cycle([*targets(), self.program]), (Node.stop, Node.kill, Node.stop)):
+        for peer, kills in zip(itertools.cycle([*targets(), self.program]), (False, True, False)):
             self.eventually(lambda: sum(node.call("ROLE")[0] == b"master" for node in nodes), 1)
             master = next(node for node in nodes if node.call("ROLE")[0] == b"master")
             survivor = next(node for node in nodes if node is not master)
@@ -159,13 +159,26 @@ class Cluster(Case):
             with samples.repeating(counting.step):
                 counting.wait_for_more()
                 link.target = survivor.port
-                stop(master)
+                master.kill() if kills else master.stop()
                 counting.wait_for_more()
             self.wait_equal(survivor, *replicas)
             self.assertEqual(survivor.synchronisations(), (before[0], before[1] + 2))
             for replica in replicas:
                 replica.stop()
             master.start().wait_ready()
+
+    def test_a_replica_that_keeps_its_id_resumes_only_on_its_own_node(self) -> None:
+        nodes = self.start("cluster-view one-redis", "partitions 1", "repl-ping-replica-period 3600")
+        replica = self.redis(replicaof(nodes[0]))
+        nodes[0].run("PUBLISH news first", "INCR after")
+        self.wait_equal(nodes[0], replica)
+        info = replica.info()
+        for node, adopts_id, answer in ((nodes[0], False, b"+CONTINUE"), (nodes[1], False, b"+FULLRESYNC"),
+                                        (nodes[2], True, b"+CONTINUE"), (nodes[2], False, b"+FULLRESYNC")):
+            client = self.connect(node)
+            client.call("REPLCONF", "capa", "psync2" if adopts_id else "eof")
+            client.send("PSYNC", info["master_replid"], int(info["master_repl_offset"]) + 1)
+            self.assertEqual(next(line for line in client.file if line.strip()).split()[0], answer)
 
     def test_a_replica_that_may_lack_a_function_does_not_resume(self) -> None:
         nodes = self.start("cluster-view one-redis", "partitions 1")
