@@ -33,7 +33,7 @@ class SimCluster final : public Stage, private NodeObserver {
   // Replaces the disk as a fault: the node's replicas no longer count towards a sound majority.
   void ReplaceDisk(NodeMachine& node);
 
-  // A seat above Plan::nodes is a single server beside the cluster, which faults and checks spare.
+  // A seat above Plan::nodes is a server beside the cluster, which the nemesis and checks spare.
   NodeMachine& node(Seat seat);
   const Nodes& nodes() const { return nodes_; }
   const server::Registry* NewestRegistry() const;

@@ -58,6 +58,7 @@ class Network {
   // Nothing passes from `from` to `to` until Heal.
   void Cut(Seat from, Seat to) { hosts_[from].cut[to] = true; }
   void CutBoth(Seat one, Seat other);
+  void Join(Seat one, Seat other) { hosts_[one].cut[other] = hosts_[other].cut[one] = false; }
   void Isolate(Seat seat);
   void Heal();
   bool IsCut(Seat from, Seat to) const { return hosts_[from].cut[to]; }

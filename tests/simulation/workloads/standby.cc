@@ -1,5 +1,6 @@
 #include "tests/simulation/workloads/standby.h"
 
+#include <algorithm>
 #include <format>
 #include <utility>
 
@@ -10,9 +11,11 @@
 namespace sim {
 
 server::LinkResult<std::vector<std::string>> SimLink::Call(const Words& words) {
-  Reply reply = client_.Call(words);
+  if (!client_) client_.emplace(stage_, seats_[0]);
+  Reply reply = client_->Call(words);
   if (IsError(reply)) {
-    client_.Disconnect();
+    client_.reset();
+    std::ranges::rotate(seats_, seats_.begin() + 1);
     return server::FailLink(words[0] + " " + words[1] + ": " + reply.text);
   }
   std::vector<std::string> texts;
@@ -22,7 +25,7 @@ server::LinkResult<std::vector<std::string>> SimLink::Call(const Words& words) {
 }
 
 server::LinkResult<std::unique_ptr<storage::File>> SimLink::FetchBase() {
-  const Seat seat = seat_ == kClientSeat ? stage_.AnySeat() : seat_;
+  const Seat seat = seats_[0] == kClientSeat ? stage_.AnySeat() : seats_[0];
   if (!AnswersAsMember(stage_, seat)) return server::FailLink("the node is no member");
   Reply file = FetchBackup(stage_, seat, /*is_base=*/true);
   if (IsError(file)) return server::FailLink(file.text);
@@ -35,7 +38,7 @@ bool SimLink::Pause(uint64_t duration_ms) {
 }
 
 void SimStandby::Run() {
-  stage_.machine(seat_).Start();
+  site_.StartStopped();
   stage_.Await(Stage::kServesWithin, "the standby does not begin",
                [this] { return server::AwaitNewBase(standby_).error_or({}).what; });
   StartRelay();
@@ -48,14 +51,14 @@ void SimStandby::Run() {
     has_ended = true;
   };
   const auto disturb = [&] {
-    for (stage_.Think(8 * kSecond); !has_ended && !stage_.calm(); stage_.Think(8 * kSecond))
-      Disturb();
+    for (stage_.Think(4 * kSecond); !has_ended && !stage_.calm(); stage_.Think(4 * kSecond))
+      site_.Disturb();
   };
   stage_.Together({follow, disturb});
   CatchUp();
   TakeSample();
   Promote();
-  stage_.machine(seat_).Shutdown();
+  site_.Shutdown();
 }
 
 // A new relay does not pause before its next base.
@@ -80,7 +83,7 @@ void SimStandby::CatchUp() {
 void SimStandby::StartRelay() {
   const auto log = [this](const std::string& line) {
     stage_.Note("standby: " + line);
-    if (line.contains("has failed")) stage_.Violation("the standby differs: " + line, seat_);
+    if (line.contains("has failed")) stage_.Violation("the standby differs: " + line);
   };
   relay_.emplace(source_, standby_,
                  server::StandbyRelay::Events{log, [this] { stage_.Count("standby: bases"); }});
@@ -92,44 +95,41 @@ bool SimStandby::Step() {
   const bool is_behind = outcome == server::StandbyRelay::Outcome::kBehind;
   stage_.Think(is_behind ? 10 * kMillisecond : 200 * kMillisecond);
   if (outcome == server::StandbyRelay::Outcome::kWritable)
-    stage_.Violation("the standby takes writes without a promotion", seat_);
+    stage_.Violation("the standby takes writes without a promotion");
   if (outcome) return true;
   stage_.Note("standby: " + outcome.error().what);
   if (!outcome.error().what.contains("rejoin to replace")) return false;
   stage_.Count("standby: stops for an operator");
   if (stage_.plan.keeps_data && stage_.plan.synced)
-    stage_.Violation("the standby stops, although its source has lost nothing", seat_);
+    stage_.Violation("the standby stops, although its source has lost nothing");
   (void)server::AwaitNewBase(standby_);
   return false;
-}
-
-// Without a sync of each write, a power failure may take it back to before it was a standby.
-void SimStandby::Disturb() {
-  Machine& machine = stage_.machine(seat_);
-  stage_.plan.synced&& stage_.random.Percent(50) ? machine.LosePower() : machine.Kill();
-  machine.Start();
-  stage_.Count("standby: crashes");
 }
 
 void SimStandby::TakeSample() {
   const auto view = server::ReadStandby(standby_);
   if (!view || view->record.state != server::StandbyState::kFollowing) return;
-  const Reply write = Client(stage_, seat_).Call({"SET", "written", "on the standby"});
-  if (!IsError(write)) stage_.Violation("the standby has taken a write", seat_);
+  const Reply write = Client(stage_, site_.AnySeat()).Call({"SET", "written", "on the standby"});
+  if (!IsError(write)) stage_.Violation("the standby has taken a write");
   const auto file = standby_.FetchBase();
   if (!file) return;
   auto keys = KeysIn(**file);
-  if (!keys) return stage_.Violation("the standby's backup is bad: " + keys.error(), seat_);
+  if (!keys) return stage_.Violation("the standby's backup is bad: " + keys.error());
   Sample& sample = samples_.emplace_back(std::move(*keys));
   if (view->position.base.some_until == 0) sample.moment = view->record.until;
 }
 
 void SimStandby::Promote() {
-  Client client(stage_, seat_);
+  Client client(stage_, site_.AnySeat());
   client.Insist({"STANDBY", "PROMOTE"});
   if (const Reply write = client.Insist({"DEL", "written"}); IsError(write))
-    stage_.Violation("the promoted standby answers " + write.text, seat_);
-  const std::string reader = server::ReadStandby(standby_).value().position.reader;
+    stage_.Violation("the promoted standby answers " + write.text);
+  std::string reader;
+  stage_.Await(Stage::kServesWithin, "the promoted standby has no record", [&] {
+    const auto view = server::ReadStandby(standby_);
+    if (view) reader = view->position.reader;
+    return view.error_or({}).what;
+  });
   for (const std::string& name : {reader, server::OtherReaderName(reader)}) {
     stage_.Await(Stage::kSettlesWithin, "the standby's reader is not forgotten", [&] {
       return source_.Call({"CHANGES", "FORGET", name}).error_or({}).what;

@@ -4,17 +4,21 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/transfer/changes/standby_relay.h"
 #include "tests/simulation/workloads/continuous_backup.h"
+#include "tests/simulation/workloads/standby_site.h"
 
 namespace sim {
 
 class SimLink : public server::ClusterLink {
  public:
   // Without a seat, it talks to any node of the cluster.
-  explicit SimLink(Stage& stage, Seat seat = kClientSeat) : stage_(stage), seat_(seat) {}
+  explicit SimLink(Stage& stage, Seat seat = kClientSeat) : SimLink(stage, std::vector{seat}) {}
+  // After an error, it turns to the next seat.
+  SimLink(Stage& stage, std::vector<Seat> seats) : stage_(stage), seats_(std::move(seats)) {}
 
   server::LinkResult<std::vector<std::string>> Call(const Words& words) override;
   server::LinkResult<std::unique_ptr<storage::File>> FetchBase() override;
@@ -24,11 +28,11 @@ class SimLink : public server::ClusterLink {
 
  private:
   Stage& stage_;
-  const Seat seat_;
-  Client client_{stage_, seat_};
+  std::vector<Seat> seats_;
+  std::optional<Client> client_;  // Of the first seat.
 };
 
-// A single server that follows the cluster. It is killed now and then, and so is its relay.
+// A site that follows the cluster. Its relay is killed now and then.
 class SimStandby {
  public:
   struct Sample {
@@ -46,14 +50,13 @@ class SimStandby {
   void CatchUp();
   void StartRelay();
   bool Step();
-  void Disturb();
   void TakeSample();
   void Promote();
 
   Stage& stage_;
-  const Seat seat_ = stage_.plan.nodes + 3;
+  StandbySite site_{stage_};
   SimLink source_{stage_};
-  SimLink standby_{stage_, seat_};
+  SimLink standby_{stage_, site_.seats()};
   std::optional<server::StandbyRelay> relay_;
   std::vector<Sample> samples_;
 };
