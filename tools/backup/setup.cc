@@ -140,7 +140,8 @@ std::vector<std::string> UserNamesIn(const Fields& fields) {
 }
 
 // The file may come from anywhere, so only shared settings are accepted. They name no files.
-SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present) {
+SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present,
+                       bool is_standby) {
   SetupPlan plan;
   for (const auto& [field, line] : fields) {
     const size_t space = line.find(' ');
@@ -154,7 +155,7 @@ SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& p
                            (line.ends_with(' ') ? "\"\"" : ""));
     } else if (AllHave(present, setting->name, line.substr(space + 1))) {
       ++plan.equal;
-    } else if (setting->name == "maxmemory-policy" && !AllEvict(present)) {
+    } else if (setting->name == "maxmemory-policy" && !is_standby && !AllEvict(present)) {
       plan.notes.push_back("Not set, because the target would begin to drop keys: " + line);
     } else {
       plan.notes.push_back("Set: " + line);

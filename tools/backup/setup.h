@@ -50,8 +50,10 @@ struct TargetUsers {
   client::Reply configured;          // Names, from OVERVIEW SETUP.
 };
 SetupPlan PlanUsers(const Fields& fields, const TargetUsers& target);
-// `present` has the settings of each master. It is empty if they cannot be read.
-SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present);
+// `present` has the settings of each master. It is empty if they cannot be read. A standby takes
+// any maxmemory-policy, because it evicts only once it stands in for its source.
+SetupPlan PlanSettings(const Fields& fields, const std::vector<client::Reply>& present,
+                       bool is_standby = false);
 // Whether this command of such a plan could make the target refuse a large value.
 bool LimitsSizes(const client::Words& set);
 

@@ -91,7 +91,8 @@ server::LinkResult<DefinitionMirror::Commands> DefinitionMirror::PlanSetup(
   if (present.fields == wanted_.fields) return Commands();
   const server::LinkResult<client::Reply> setup = standby_.Ask({"OVERVIEW", "SETUP"});
   if (!setup) return std::unexpected(setup.error());
-  Commands commands = backup::PlanSettings(wanted_.fields, {setup->Get("settings")}).commands;
+  Commands commands =
+      backup::PlanSettings(wanted_.fields, {setup->Get("settings")}, /*is_standby=*/true).commands;
   std::erase_if(commands, backup::LimitsSizes);  // One step holds many of the source's requests.
   backup::TargetUsers users{.own = standby_.user().empty() ? "default" : standby_.user(),
                             .lists = {{}},

@@ -1,5 +1,6 @@
 // The command follow.
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <stop_token>
 #include <string>
@@ -56,7 +57,8 @@ class Follower {
       next_ms = base::ReadAwakeMs();
       const server::LinkResult<Outcome> outcome = relay_.Step();
       if (outcome == Outcome::kCurrent) next_ms += kReadEveryMs;
-      if (relay_.is_following()) changes_log_.Note("");
+      is_following_ = relay_.is_following();
+      if (is_following_) changes_log_.Note("");
       if (outcome && outcome != Outcome::kWritable) {
         may_begin_ = true;
         continue;
@@ -73,8 +75,8 @@ class Follower {
  private:
   using Outcome = server::StandbyRelay::Outcome;
   static constexpr const char* kWaiting =
-      "Waiting, because this cluster takes writes of its own. loomcache-admin rejoin lets the "
-      "source's data replace its keys.";
+      "Waiting, because this cluster takes writes of its own. It follows after the next "
+      "switchover, or once you give up its keys with loomcache-admin rejoin.";
 
   // Only a new and empty cluster becomes a standby without a question: at the start, or in the
   // place of a standby. So this command may run on both sides, and never undoes a promotion.
@@ -101,11 +103,13 @@ class Follower {
 
   void Mirror(bool precedes_base) {
     const std::lock_guard lock(mirror_mutex_);
-    definitions_log_.NoteResult(mirror_.Run(precedes_base));
+    const server::LinkResult<void> mirrored = mirror_.Run(precedes_base);
+    if (!mirrored || is_following_) definitions_log_.NoteResult(mirrored);
   }
 
   administration::Terminal& terminal_;
   bool may_begin_ = true;
+  std::atomic<bool> is_following_ = false;
   ClusterConnection source_;
   ClusterConnection standby_;
   TroubleLog changes_log_{terminal_, "The standby follows its source."};

@@ -1,8 +1,10 @@
 // The commands promote, switchover and rejoin.
 #include <algorithm>
+#include <filesystem>
 #include <format>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/clock.h"
@@ -85,9 +87,8 @@ class LostWrites {
 };
 
 Status SaveLostWrites(administration::Context& context, ClusterConnection& own,
-                      const server::StandbyView& promoted, base::Json& json) {
-  const std::string dated = std::format("writes-after-{}.aof", promoted.record.until / 1'000'000);
-  const std::string path = context.arguments.Text("output").value_or(dated);
+                      const server::StandbyView& promoted, const std::string& path,
+                      base::Json& json) {
   LostWrites writes(path);
   const server::LinkResult<void> saved = writes.Save(own, promoted.position);
   if (!saved && !saved.error().is_final) return Fail(saved.error().what);
@@ -147,15 +148,14 @@ Status SwitchOver(administration::Context& context) {
   ClusterConnection standby(context, context.connector, "the standby");
   DefinitionMirror mirror(context, *connector);
   uint64_t paused_at_ms = base::ReadAwakeMs();
+  std::string advice;
   const server::LinkResult<void> switched = server::SwitchOver(source, standby, [&] {
     const auto mirrored = mirror.Run();
     paused_at_ms = base::ReadAwakeMs();
+    advice = ". No write is lost. If neither cluster takes writes now, run this command again";
     return mirrored;
   });
-  if (!switched) {
-    return Fail(switched.error().what +
-                ". No write is lost. If neither cluster takes writes now, run this command again");
-  }
+  if (!switched) return Fail(switched.error().what + advice);
   const uint64_t pause_ms = base::ReadAwakeMs() - paused_at_ms;
   context.terminal.Print(
       "This cluster takes writes, after a pause of " + administration::Count(pause_ms) +
@@ -178,6 +178,10 @@ Status Rejoin(administration::Context& context) {
   if (other->record.state == StandbyState::kPromoted)
     was_source = server::Continues(own, other->position);
   if (!was_source) return Fail(was_source.error().what);
+  const std::string path = context.arguments.Text("output").value_or(
+      std::format("lost-writes-{}.aof", copier::UnixMs()));
+  if (std::error_code ignored; *was_source && std::filesystem::exists(path, ignored))
+    return Fail(path + " exists, and may be the only copy of other writes: name a new file");
   Status confirmed = context.terminal.Confirm(
       std::string(*was_source
                       ? "The writes that the source lacks will be saved in a file."
@@ -187,7 +191,8 @@ Status Rejoin(administration::Context& context) {
   if (!confirmed) return confirmed;
   const auto demoted = own.Call({"STANDBY", "DEMOTE"});
   base::Json json = {{"saved", 0}};
-  if (Status saved = *was_source ? SaveLostWrites(context, own, *other, json) : Status(); !saved)
+  if (Status saved = *was_source ? SaveLostWrites(context, own, *other, path, json) : Status();
+      !saved)
     return saved;
   const auto status = demoted.and_then([&](auto&&) { return server::AwaitNewBase(own); });
   if (!status) return Fail(status.error().what + ". Then run this command again");

@@ -429,7 +429,8 @@ void AddStandbyFinding(const Status& status, std::vector<Finding>& findings) {
   if (status.standby == StandbyState::kHeld) {
     findings.push_back({"standby-held", Severity::kCritical,
                         "Writes are refused, because a switchover or rejoin has not finished.",
-                        "Run that command again, or loomcache-admin promote."});
+                        "Run that command again. If the other cluster takes no writes, "
+                        "loomcache-admin promote ends this too."});
   } else if (status.standby == StandbyState::kLoading) {
     findings.push_back({"standby-loading", Severity::kWarning,
                         "This standby serves no keys until it has loaded a full copy.",
@@ -440,9 +441,10 @@ void AddStandbyFinding(const Status& status, std::vector<Finding>& findings) {
                         "Read the log of loomcache-admin follow, and check the nodes' memory."});
   } else if (status.standby == StandbyState::kGap) {
     findings.push_back({"standby-gap", Severity::kWarning,
-                        "This standby needs a full copy of its source" +
+                        "This standby does not follow its source" +
                             (status.standby_until_ms == 0 ? "." : ", and " + lack + "."),
-                        "Read the log of loomcache-admin follow."});
+                        "Read the log of loomcache-admin follow. If the source has lost its data, "
+                        "this may be the only copy."});
   } else if (status.standby == StandbyState::kFollowing && status.standby_lag_ms() > kLagMsMax) {
     findings.push_back({"standby-behind", Severity::kWarning, "This standby " + lack + ".",
                         "Check its source, and read the log of loomcache-admin follow."});

@@ -31,7 +31,7 @@ LinkResult<void> AwaitStamp(ClusterLink& standby, base::Stamp stamp) {
       return {};
     if (view && !IsStandby(view->record.state)) return FailLink("the standby has been promoted");
   } while (standby.ReadMonotonicMs() < deadline_ms && standby.Pause(kRolePollMs));
-  return FailLink("the standby has not caught up: is loomcache-admin follow running?");
+  return FailLink("the standby has not caught up: loomcache-admin follow must be running");
 }
 
 // Both have the same keys afterwards, and neither takes writes.

@@ -80,12 +80,12 @@ class Standby(fixture.Backups):
 
     def test_it_has_the_sources_users_settings_functions_and_indexes(self) -> None:
         source, standby, _ = self.pair()
-        questions = (("ACL", "LIST"), ("CONFIG", "GET", "timeout"), ("FUNCTION", "LIST", "WITHCODE"),
-                     ("FT._LIST", "DEFINITIONS"))
+        questions = (("ACL", "LIST"), ("CONFIG", "GET", "timeout"), ("CONFIG", "GET", "maxmemory-policy"),
+                     ("FUNCTION", "LIST", "WITHCODE"), ("FT._LIST", "DEFINITIONS"))
         rounds: list[list[tuple[object, ...]]] = [
             [("ACL", "SETUSER", "shop", "on", ">secret", "+get"), ("CONFIG", "SET", "timeout", 900),
              ("FUNCTION", "LOAD", LIBRARY), ("FT.CREATE", "words", "SCHEMA", "f", "TAG"),
-             ("FT.ALIASADD", "alias", "words")],
+             ("FT.ALIASADD", "alias", "words"), ("CONFIG", "SET", "maxmemory-policy", "volatile-lru")],
             [("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("hi", "ho")), ("ACL", "SETUSER", "shop", "off"),
              ("FT.ALTER", "words", "SCHEMA", "ADD", "g", "TEXT"), ("FT.SYNUPDATE", "words", "group", "a", "b")],
             [("ACL", "DELUSER", "shop"), ("CONFIG", "SET", "timeout", 0), ("FUNCTION", "FLUSH"), ("FLUSHALL",)]]
@@ -198,9 +198,9 @@ class Standby(fixture.Backups):
         self.follow(source, address_of(standby)).await_log("takes writes of its own")
         self.succeeds(standby, "promote", "--yes")
         source.call("FLUSHALL")
-        for _ in range(2):
-            reads = source.info("commandstats")["cmdstat_standby|read"]
-            self.until(lambda reads=reads: source.info("commandstats")["cmdstat_standby|read"] != reads, "it looks")
+        source.call("CONFIG", "RESETSTAT")
+        reads = re.compile(rb"cmdstat_standby\|read:calls=\d\d")
+        self.until(lambda: bool(reads.search(source.call("INFO", "commandstats"))), "follow has looked")
         self.assertEqual(source.call("SET", "a", 1), "OK")
 
     def test_it_keeps_its_keys_and_users_when_the_source_returns_empty(self) -> None:
@@ -214,7 +214,7 @@ class Standby(fixture.Backups):
         link.target = empty.port
         link.cut()
         relay.await_log("the standby keeps its keys")
-        self.until(lambda: "needs a full copy" in self.findings(standby), "the gap is a finding")
+        self.until(lambda: "may be the only copy" in self.findings(standby), "the gap is a finding")
         self.assertEqual(standby.call("GET", "only"), b"copy")
         self.assertIn(b"shop", standby.call("ACL", "USERS"))
         self.succeeds(standby, "rejoin", address_of(empty), "--yes")
@@ -243,6 +243,9 @@ class Standby(fixture.Backups):
             rejoin = ("rejoin", address_of(standby), "--output", self.file, "--yes")
             self.fails("partitions 1", old, *rejoin)
             self.succeeds(old, "partitions", 1, "--yes")
+            self.fails("name a new file", old, *rejoin)
+            self.assertIn(b"late", self.file.read_bytes())
+            self.file.unlink()
             self.succeeds(old, *rejoin)
             self.assertIn(b"late", self.file.read_bytes())
             self.follow(old, address_of(standby))

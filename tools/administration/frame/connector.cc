@@ -85,7 +85,7 @@ Failure Explain(const client::Error& error, const client::Url& url, const std::s
   } else if (error.code == client::Code::kRefused) {
     message = server + " refuses the connection: " + error.what;
   } else if (error.what.find("Connection refused") != std::string::npos) {
-    message += ". Start the server, or name a running node with --address.";
+    message += ". Start the server, or name a running node.";
   } else if (url.tls.enabled && (error.code == client::Code::kInvalid ||
                                  error.what.find("certificate") != std::string::npos)) {
     message += ". Check --cacert and --sni, and --cert and --key if the server wants them.";
