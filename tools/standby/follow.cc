@@ -82,23 +82,21 @@ class Follower {
   // place of a standby. So this command may run on both sides, and never undoes a promotion.
   server::LinkResult<void> Begin() {
     if (!may_begin_) return {};
-    const server::LinkResult<void> status = BeginIfNew();
-    may_begin_ = !status;
-    return status;
+    return BeginIfNew().transform([this](bool is_standby) { may_begin_ = is_standby; });
   }
 
-  server::LinkResult<void> BeginIfNew() {
+  server::LinkResult<bool> BeginIfNew() {
     const server::LinkResult<server::StandbyView> view = server::ReadStandby(standby_);
     if (!view) return std::unexpected(view.error());
-    if (view->record.state != server::StandbyState::kNever) return {};
+    if (view->record.state != server::StandbyState::kNever) return IsStandby(view->record.state);
     const client::Words status = {"OVERVIEW", "STATUS", "BRIEF"};
     const server::LinkResult<client::Reply> own = standby_.Ask(status);
     if (!own) return std::unexpected(own.error());
-    if (own->Get("cluster").Get("keys").integer != 0) return {};
+    if (own->Get("cluster").Get("keys").integer != 0) return false;
     const server::LinkResult<client::Reply> other = source_.Ask(status);
     if (!other) return std::unexpected(other.error());
-    if (!other->Get("cluster").Get("standby").is_null()) return {};
-    return server::AwaitNewBase(standby_);
+    if (!other->Get("cluster").Get("standby").is_null()) return false;
+    return server::AwaitNewBase(standby_).transform([] { return true; });
   }
 
   void Mirror(bool precedes_base) {

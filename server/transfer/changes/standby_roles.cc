@@ -90,7 +90,7 @@ LinkResult<void> SwitchOver(ClusterLink& source, ClusterLink& standby,
     if (!status) return status;
   }
   if (const auto promoted = standby.Call({"STANDBY", "PROMOTE"}); !promoted)
-    return std::unexpected(promoted.error());
+    return FailLink(promoted.error().what + (*has_turned ? ". Run this command again" : ""));
   // The old source drops the reader by itself after a day.
   (void)source.Call({"CHANGES", "FORGET", follower->position.reader});
   return {};
