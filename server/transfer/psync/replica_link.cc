@@ -85,7 +85,8 @@ void ReplicaLink::Send(Backlog& backlog, std::string_view id) {
   // Other replicas never resume on another node. An acknowledgement shows that the file has
   // arrived.
   if (request_.psync && request_.options.psync2 && id != id_) {
-    if (HasAcknowledged(0)) Close("the stream has a new id, with which it will resume");
+    will_return_ = HasAcknowledged(0);
+    if (will_return_) Close("the stream has a new id, with which it will resume");
     return;
   }
   if (offset_ >= end) return;

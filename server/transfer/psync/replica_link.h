@@ -44,6 +44,7 @@ class ReplicaLink {
   int64_t needed_offset() const { return offset_; }
   // It will not ask for the stream below this offset; INT64_MAX if it needs none.
   int64_t kept_offset() const { return std::max(acknowledged_, first_offset_); }
+  bool will_return() const { return will_return_; }  // It was closed only to learn a new id.
   bool sending() const { return sending_; }
   bool HasAcknowledged(int64_t offset) const { return acknowledged_ >= offset; }
   ReplicationStatus::Replica Describe() const;
@@ -60,6 +61,7 @@ class ReplicaLink {
   const std::function<void()> on_ready_;
   State state_ = State::kQueued;
   bool sending_ = false;
+  bool will_return_ = false;
   std::string header_;  // It precedes the file or the stream.
   std::string id_;      // The one that the replica was told.
   SyncFile file_;

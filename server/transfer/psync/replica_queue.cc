@@ -8,8 +8,15 @@
 namespace server {
 
 ReplicaLink& ReplicaQueue::Add(SyncRequest request) {
+  returning_ = std::max(returning_ - 1, 0);
   return *links_.emplace_back(
       std::make_unique<ReplicaLink>(worker_, std::move(request), on_ready_));
+}
+
+int64_t ReplicaQueue::NeededOffset() const {
+  int64_t needed = returning_ > 0 ? returning_offset_ : INT64_MAX;
+  for (const auto& link : links_) needed = std::min(needed, link->needed_offset());
+  return needed;
 }
 
 void ReplicaQueue::OnClosed(ClientAddress client) {
@@ -24,6 +31,23 @@ void ReplicaQueue::OnClosed(ClientAddress client) {
 void ReplicaQueue::CloseAll(std::string_view reason) {
   for (const auto& link : std::exchange(links_, {})) link->Close(reason);
   full_sync_.reset();
+  returning_ = 0;
+}
+
+// The stream is kept for a returning replica as for a connected one, but only briefly.
+void ReplicaQueue::AwaitReturns(int64_t stream_end) {
+  constexpr uint64_t kReturnsWithinMs = 5000;
+  const ShardLoop& loop = worker_.loop();
+  if (loop.monotonic_ms() > returning_until_ms_ ||
+      stream_end - returning_offset_ > UnsentBytesMax(loop.settings()))
+    returning_ = 0;
+  for (const auto& link : links_) {
+    if (!link->will_return()) continue;
+    returning_offset_ =
+        std::min(returning_ > 0 ? returning_offset_ : INT64_MAX, link->kept_offset());
+    ++returning_;
+    returning_until_ms_ = loop.monotonic_ms() + kReturnsWithinMs;
+  }
 }
 
 void ReplicaQueue::Advance(ChangeStream* stream) {
@@ -31,6 +55,7 @@ void ReplicaQueue::Advance(ChangeStream* stream) {
   const std::string id = stream != nullptr ? stream->id() : "";
   for (const auto& link : links_)
     stream != nullptr ? link->Send(stream->backlog(), id) : link->Send();
+  if (stream != nullptr) AwaitReturns(stream->backlog().end());
   std::erase_if(links_, [](const auto& link) { return link->state() == State::kClosed; });
   const auto find = [this](State state) {
     return std::ranges::find(links_, state, &ReplicaLink::state);

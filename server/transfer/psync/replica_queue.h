@@ -20,6 +20,8 @@ class ReplicaQueue {
       : worker_(worker), calls_(calls), on_ready_(std::move(on_ready)) {}
 
   const Links& links() const { return links_; }
+  // The first byte of the stream that a replica still needs, even one that is about to return.
+  int64_t NeededOffset() const;
   ReplicaLink& Add(SyncRequest request);
   void OnClosed(ClientAddress client);
   void CloseAll(std::string_view reason);
@@ -27,6 +29,7 @@ class ReplicaQueue {
   void Advance(ChangeStream* stream);
 
  private:
+  void AwaitReturns(int64_t stream_end);
   void OnPrepared(const std::expected<SyncFile, std::string>& file);
 
   RdbWorker& worker_;
@@ -34,6 +37,9 @@ class ReplicaQueue {
   const std::function<void()> on_ready_;
   std::unique_ptr<FullSync> full_sync_;
   Links links_;
+  int returning_ = 0;  // The next two are for these replicas.
+  int64_t returning_offset_ = 0;
+  uint64_t returning_until_ms_ = 0;
 };
 
 }  // namespace server

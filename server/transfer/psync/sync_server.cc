@@ -160,9 +160,8 @@ void SyncServer::Advance() {
   if (stream_) {
     Backlog& backlog = stream_->backlog();
     replicas_.Advance(stream_.get());
-    int64_t needed = backlog.end() - BacklogBytesMax(loop_.settings());
-    for (const auto& link : replicas_.links()) needed = std::min(needed, link->needed_offset());
-    backlog.ReleaseBelow(needed);
+    backlog.ReleaseBelow(
+        std::min(backlog.end() - BacklogBytesMax(loop_.settings()), replicas_.NeededOffset()));
     int64_t kept = INT64_MAX;
     for (const auto& link : replicas_.links()) kept = std::min(kept, link->kept_offset());
     if (followed_ms_ != 0) stream_->KeepJournal(kept == INT64_MAX ? 0 : kept);

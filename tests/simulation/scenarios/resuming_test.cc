@@ -77,6 +77,23 @@ TEST_CASE("resuming: a replica stays with its node through a new term, and then 
   CHECK_FALSE(rig.WasCopiedBy(third));
 }
 
+TEST_CASE("resuming: the stream waits for a replica that must learn its new id") {
+  Resuming rig({.traits = {"one-redis", "forwarding"},
+                .partitions = 1,
+                .settings = {{"repl-backlog-size", "16384"}},
+                .limits = {.checkpoint_log_bytes = 64 << 10, .kept_log_bytes = 0}});
+  const Seat leader = rig.fleet.Leader(0);
+  const Seat follower = leader % 3 + 1;
+  rig.Follow(follower);
+  CHECK(rig.PassesOn(follower, "first"));
+  rig.fleet.node(Resuming::kReplica).Pause(4 * kSecond);
+  rig.Ask(leader, {"FAILOVER"});
+  for (int count = 0; count < 30; ++count, rig.fleet.Run(100 * kMillisecond))
+    rig.Ask(follower, {"SET", "filler", std::string(100'000, 'x')});
+  CHECK(rig.PassesOn(follower, "second"));
+  CHECK(rig.Ask(follower, {"INFO", "stats"}).contains("sync_full:1\r\nsync_partial_ok:1"));
+}
+
 TEST_CASE("resuming: a replica gets its PING while the disks are full, and then a full copy") {
   Resuming rig({.traits = {"one-redis", "forwarding"}, .partitions = 1});
   const Seat leader = rig.fleet.Leader(0);

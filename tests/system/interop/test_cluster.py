@@ -162,7 +162,9 @@ class Cluster(Case):
                 master.kill() if kills else master.stop()
                 counting.wait_for_more()
             self.wait_equal(survivor, *replicas)
-            self.assertEqual(survivor.synchronisations(), (before[0], before[1] + 2))
+            full, partial = survivor.synchronisations()
+            self.assertEqual(full, before[0])
+            self.assertGreaterEqual(partial, before[1] + 2)  # Before the election, and again for the new id.
             for replica in replicas:
                 replica.stop()
             master.start().wait_ready()
@@ -173,12 +175,21 @@ class Cluster(Case):
         nodes[0].run("PUBLISH news first", "INCR after")
         self.wait_equal(nodes[0], replica)
         info = replica.info()
-        for node, adopts_id, answer in ((nodes[0], False, b"+CONTINUE"), (nodes[1], False, b"+FULLRESYNC"),
-                                        (nodes[2], True, b"+CONTINUE"), (nodes[2], False, b"+FULLRESYNC")):
-            client = self.connect(node)
-            client.call("REPLCONF", "capa", "psync2" if adopts_id else "eof")
-            client.send("PSYNC", info["master_replid"], int(info["master_repl_offset"]) + 1)
-            self.assertEqual(next(line for line in client.file if line.strip()).split()[0], answer)
+
+        def ask(node: Node, capability: str) -> bytes:
+            """Like a replica, it asks again while the node says that it is behind."""
+            answers = []
+
+            def has_answer() -> bool:
+                client = self.connect(node)
+                client.call("REPLCONF", "capa", capability)
+                client.send("PSYNC", info["master_replid"], int(info["master_repl_offset"]) + 1)
+                answers.append(bytes(next(line for line in client.file if line.strip()).split()[0]))
+                return answers[-1] != b"-NOMASTERLINK"
+            self.eventually(has_answer)
+            return answers[-1]
+        self.assertEqual([ask(nodes[0], "eof"), ask(nodes[1], "eof"), ask(nodes[2], "psync2"), ask(nodes[2], "eof")],
+                         [b"+CONTINUE", b"+FULLRESYNC", b"+CONTINUE", b"+FULLRESYNC"])
 
     def test_a_replica_that_may_lack_a_function_does_not_resume(self) -> None:
         nodes = self.start("cluster-view one-redis", "partitions 1")
