@@ -62,6 +62,12 @@ void SimCluster::ReplaceDisk(NodeMachine& node) {
   node.ReplaceDisk();
 }
 
+void SimCluster::SpareHistories() {
+  for (const auto& each : nodes_) {
+    for (const auto& [id, replica] : each->replicas()) restarted_.insert(replica.group);
+  }
+}
+
 void SimCluster::Report(const NodeMachine& node, const std::string& fault) {
   if (!fault.empty()) Violation(fault, node.seat());
 }

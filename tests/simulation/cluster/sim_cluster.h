@@ -32,6 +32,7 @@ class SimCluster final : public Stage, private NodeObserver {
   void Observe(NodeObserver& observer) { observers_.push_back(&observer); }
   // Replaces the disk as a fault: the node's replicas no longer count towards a sound majority.
   void ReplaceDisk(NodeMachine& node);
+  void SpareHistories();  // Call it before all disks go back in time.
 
   // A seat above Plan::nodes is a server beside the cluster, which the nemesis and checks spare.
   NodeMachine& node(Seat seat);

@@ -1,4 +1,6 @@
 // A server follows one Redis with REPLICAOF, and continues on another node.
+#include <map>
+
 #include "tests/simulation/scenarios/fleet.h"
 
 namespace sim {
@@ -28,16 +30,35 @@ class Resuming {
       return Ask(kReplica, {"GET", "text"}) == Ask(seat, {"GET", "text"});
     });
   }
-  void RecoverOn(Seat survivor, const Fleet::Seats& lost) {
-    fleet.Kill(lost);
-    fleet.cluster.network.ResetConnections(survivor);
+  void PassOnLostWrite(Seat seat) {
+    Ask(seat, {"APPEND", "text", "lost"});
+    CHECK(fleet.Until([&] { return Ask(kReplica, {"GET", "text"}) == "firstlost"; }));
+  }
+  void SaveDisks() {
+    for (const Seat seat : {1, 2, 3}) {
+      const SimulatedDisk& disk = fleet.node(seat).disk();
+      for (const std::string& path : disk.Paths()) saved_[{seat, path}] = disk.Bytes(path);
+    }
+  }
+  // The nodes cannot notice it. The replica waits until the started ones serve.
+  void RollBack(const Fleet::Seats& started) {
+    fleet.node(kReplica).Pause(15 * kSecond);
+    fleet.cluster.SpareHistories();
+    for (const Seat seat : {1, 2, 3}) {
+      fleet.node(seat).LosePower();
+      fleet.cluster.network.ResetConnections(seat);
+    }
+    for (const auto& [file, bytes] : saved_)
+      fleet.node(file.first).disk().SetBytes(file.second, bytes);
     fleet.cluster.network.Heal();
-    fleet.Run(10 * kSecond);
-    Ask(survivor, {"CLUSTER", "FORGET", fleet.Name(lost[0]), fleet.Name(lost[1]), "FORCE"});
+    fleet.Start(started);
   }
   bool WasCopiedBy(Seat seat) { return fleet.Logged(seat, "needs a full synchronisation"); }
 
   Fleet fleet;
+
+ private:
+  std::map<std::pair<Seat, std::string>, std::string> saved_;  // By node and path.
 };
 
 TEST_CASE("resuming: a replica continues on each node in turn, whichever has led") {
@@ -119,28 +140,44 @@ TEST_CASE("resuming: a replica gets its PING while the disks are full, and then 
   CHECK(rig.WasCopiedBy(other));
 }
 
-TEST_CASE("resuming: a replica with writes of a lost term does not take an older tail for them") {
-  Resuming rig({.traits = {"one-redis", "forwarding"},
-                .partitions = 1,
-                .settings = {{"repl-ping-replica-period", "1000"}, {"repl-timeout", "2000"}},
-                .keeps_data = false});
-  const Seat survivor = rig.fleet.Leader(0);
-  const Seat master = survivor % 3 + 1;
-  const Seat third = master % 3 + 1;
+Plan PlanWithoutPings() {
+  return {.traits = {"one-redis", "forwarding"},
+          .partitions = 1,
+          .settings = {{"repl-ping-replica-period", "1000"}, {"repl-timeout", "2000"}},
+          .keeps_data = false};
+}
+
+TEST_CASE("resuming: after a rollback of the disks, new writes do not pass for the lost ones") {
+  Resuming rig(PlanWithoutPings());
+  const Seat master = rig.fleet.Leader(0);
   rig.Follow(master);
   CHECK(rig.PassesOn(master, "first"));
   rig.fleet.Run(3 * kSecond);
-  rig.fleet.cluster.network.Isolate(survivor);
-  Client(rig.fleet.cluster, survivor).Call({"APPEND", "text", "tail"});
+  rig.SaveDisks();
+  rig.PassOnLostWrite(master);
+  rig.RollBack({1, 2, 3});
+  rig.Ask(master, {"APPEND", "text", "anew"});  // The stream has the same offset again.
+  CHECK(rig.PassesOn(master, "later"));
+  CHECK(rig.Ask(master, {"GET", "text"}) == "firstanewlater");
+}
+
+TEST_CASE("resuming: after a rollback of the disks, an older tail does not pass for a lost term") {
+  Resuming rig(PlanWithoutPings());
+  const Seat deposed = rig.fleet.Leader(0);
+  const Seat master = deposed % 3 + 1;
+  rig.Follow(master);
+  CHECK(rig.PassesOn(master, "first"));
   rig.fleet.Run(3 * kSecond);
-  rig.Ask(master, {"APPEND", "text", "lost"});
-  CHECK(rig.fleet.Until([&] {
-    return rig.Ask(Resuming::kReplica, {"GET", "text"}) == "firstlost";
-  }));
-  rig.RecoverOn(survivor, {master, third});
-  rig.Follow(survivor);
-  CHECK(rig.PassesOn(survivor, "later"));
-  CHECK(rig.Ask(survivor, {"GET", "text"}) == "firsttaillater");
+  rig.fleet.cluster.network.Isolate(deposed);
+  Client impatient(rig.fleet.cluster, deposed);
+  impatient.timeout = 50 * kMillisecond;
+  impatient.Call({"APPEND", "text", "tail"});
+  rig.SaveDisks();
+  rig.fleet.Run(3 * kSecond);
+  rig.PassOnLostWrite(master);
+  rig.RollBack({deposed, master});
+  CHECK(rig.PassesOn(master, "later"));
+  CHECK(rig.Ask(master, {"GET", "text"}) == "firsttaillater");
 }
 
 TEST_CASE("resuming: a replica with writes that the cluster has lost gets a full copy") {
@@ -152,11 +189,12 @@ TEST_CASE("resuming: a replica with writes that the cluster has lost gets a full
   CHECK(rig.PassesOn(leader, "first"));
   rig.fleet.Run(kSecond);
   rig.fleet.cluster.network.Isolate(survivor);
-  rig.Ask(leader, {"APPEND", "text", "lost"});
-  CHECK(rig.fleet.Until([&] {
-    return rig.Ask(Resuming::kReplica, {"GET", "text"}) == "firstlost";
-  }));
-  rig.RecoverOn(survivor, {leader, third});
+  rig.PassOnLostWrite(leader);
+  rig.fleet.Kill({leader, third});
+  rig.fleet.cluster.network.ResetConnections(survivor);
+  rig.fleet.cluster.network.Heal();
+  rig.fleet.Run(10 * kSecond);
+  rig.Ask(survivor, {"CLUSTER", "FORGET", rig.fleet.Name(leader), rig.fleet.Name(third), "FORCE"});
   rig.Ask(survivor, {"APPEND", "text", "anew"});  // The stream has the same offset again.
   rig.Follow(survivor);
   CHECK(rig.PassesOn(survivor, "later"));

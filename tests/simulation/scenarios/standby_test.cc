@@ -45,7 +45,9 @@ class Sites {
       SimLink source(fleet.cluster, from);
       SimLink standby(fleet.cluster, to);
       server::StandbyRelay steps(source, standby, {[](const std::string&) {}, [this] { ++bases; }});
-      for (; !has_ended; fleet.Run(20 * kMillisecond)) (void)steps.Step();
+      for (; !has_ended; fleet.Run(20 * kMillisecond)) {
+        if (fleet.cluster.now() >= relays_rest_until) (void)steps.Step();
+      }
     };
     fleet.cluster.Together({[&] { relay(kSingle, kClientSeat); },
                             [&] { relay(kClientSeat, kSingle); },
@@ -68,6 +70,7 @@ class Sites {
   SimLink single{fleet.cluster, kSingle};
   SimLink cluster{fleet.cluster};
   int bases = 0;
+  Time relays_rest_until = 0;
 };
 
 TEST_CASE("standby: a cluster applies each write once through failovers and power failures") {
@@ -107,7 +110,10 @@ TEST_CASE(
     DyingLink source(sites.fleet.cluster, writer, half_calls);
     DyingLink standby(sites.fleet.cluster, other, half_calls);
     (void)server::SwitchOver(source, standby, [&] {
-      takes_write(writer);  // The standby is behind when the source stops.
+      // The standby is behind when the source stops.
+      sites.relays_rest_until = sites.fleet.cluster.now() + 300 * kMillisecond;
+      sites.fleet.Run(50 * kMillisecond);
+      takes_write(writer);
       return server::LinkResult<void>();
     });
     return half_calls >= 0;
