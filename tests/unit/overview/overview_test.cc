@@ -184,10 +184,10 @@ TEST_CASE("overview: a removed node does not speak for the cluster") {
 TEST_CASE("overview: a report that is cut is refused") {
   const std::string packed = Pack(Trio().reports[1]);
   CHECK(Pack(Unpack<NodeFacts>(packed).value_or(NodeFacts())) == packed);
-  // That of 0.4.0 ends before the last six facts, which take a byte each.
+  // That of 0.4.0 ends before the last eight facts, which take a byte each.
   for (size_t size = 0; size < packed.size(); ++size) {
     const size_t missing = packed.size() - size;
-    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (missing == 6));
+    CHECK(Unpack<NodeFacts>(packed.substr(0, size)).has_value() == (missing == 8));
   }
 }
 

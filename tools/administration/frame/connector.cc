@@ -76,7 +76,8 @@ bool WantsPassword(const client::Error& error) {
          (error.what.starts_with("NOAUTH") || error.what.starts_with("WRONGPASS"));
 }
 
-Failure Explain(const client::Error& error, const client::Url& url, const std::string& server) {
+Failure Explain(const client::Error& error, const client::Url& url, const std::string& server,
+                bool is_source) {
   std::string message = error.what;
   if (WantsPassword(error)) {
     message = url.password.empty()
@@ -85,7 +86,8 @@ Failure Explain(const client::Error& error, const client::Url& url, const std::s
   } else if (error.code == client::Code::kRefused) {
     message = server + " refuses the connection: " + error.what;
   } else if (error.what.find("Connection refused") != std::string::npos) {
-    message += ". Start the server, or name a running node.";
+    message += ". Start the server, or name a running node";
+    message += is_source ? "." : " with --address.";
   } else if (url.tls.enabled && (error.code == client::Code::kInvalid ||
                                  error.what.find("certificate") != std::string::npos)) {
     message += ". Check --cacert and --sni, and --cert and --key if the server wants them.";
@@ -101,16 +103,16 @@ Failure Explain(const client::Error& error, const client::Url& url, const std::s
 
 Status Connector::Configure(const Arguments& arguments) {
   const std::string list = OptionOrVariable(arguments, "address").value_or("127.0.0.1:6379");
-  return AddAddresses(arguments, list, /*is_source=*/false);
+  return AddAddresses(arguments, list);
 }
 
 Status Connector::ConfigureSource(const Arguments& arguments, const std::string& list) {
-  return AddAddresses(arguments, list, /*is_source=*/true);
+  is_source_ = true;
+  return AddAddresses(arguments, list);
 }
 
-Status Connector::AddAddresses(const Arguments& arguments, const std::string& list,
-                               bool is_source) {
-  const std::string title = is_source ? "SOURCE: " : "--address: ";
+Status Connector::AddAddresses(const Arguments& arguments, const std::string& list) {
+  const std::string title = is_source_ ? "SOURCE: " : "--address: ";
   const Result<int64_t> timeout_s =
       NumberIn("--timeout", OptionOrVariable(arguments, "timeout").value_or("10"), 1, 86400);
   if (!timeout_s) return std::unexpected(timeout_s.error());
@@ -126,7 +128,7 @@ Status Connector::AddAddresses(const Arguments& arguments, const std::string& li
     const std::string text = list.substr(begin, end - begin);
     client::Result<client::Url> parsed = client::ParseUrl(text);
     if (!parsed) return Fail(title + parsed.error().what, Failure::Kind::kUsage);
-    if (!is_source || !text.contains("://")) {
+    if (!is_source_ || !text.contains("://")) {
       if (Status applied = ApplyOptions(arguments, *parsed); !applied) return applied;
     } else if (parsed->password.empty()) {
       parsed->password = Variable("LOOMADMIN_SOURCE_PASSWORD").value_or("");
@@ -145,7 +147,7 @@ Result<client::Connection> Connector::Open(client::Url& url, const client::Addre
     url.password = terminal_.AskSecret("Password for " + address.ToString() + ": ").value_or("");
     if (!url.password.empty()) opened = client::Connection::Open(url, address, options);
   }
-  if (!opened) return std::unexpected(Explain(opened.error(), url, address.ToString()));
+  if (!opened) return std::unexpected(Explain(opened.error(), url, address.ToString(), is_source_));
   return std::move(*opened);
 }
 

@@ -33,13 +33,14 @@ class Connector {
   uint64_t timeout_ms() const { return static_cast<uint64_t>(timeout_ms_); }
 
  private:
-  Status AddAddresses(const Arguments& arguments, const std::string& list, bool is_source);
+  Status AddAddresses(const Arguments& arguments, const std::string& list);
   Result<client::Connection> Open(client::Url& url, const client::Address& address);
 
   Terminal& terminal_;
   std::vector<client::Url> urls_;
   size_t current_ = 0;
   int64_t timeout_ms_ = 0;
+  bool is_source_ = false;
 };
 
 // Runs one command. An error reply is kFailed, silence for `patience_ms` is kTimeout, and a lost
