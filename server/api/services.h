@@ -10,6 +10,7 @@
 #include "server/api/replication_api.h"
 #include "server/api/shard_apis.h"
 #include "server/api/shard_state.h"
+#include "server/api/transactions_api.h"
 
 namespace server {
 
@@ -38,8 +39,9 @@ struct Services : NodeServices {
   ChannelsApi& channels;
   TrackingApi& tracking;
   ScriptsApi& scripts;
-  RelayApi* relay = nullptr;  // Null on a single server.
-  RolesApi* roles = nullptr;  // Null unless the view is one Redis.
+  TransactionsApi* transactions = nullptr;  // Null only in unit tests.
+  RelayApi* relay = nullptr;                // Null on a single server.
+  RolesApi* roles = nullptr;                // Null unless the view is one Redis.
 
   const Settings& settings() const { return *state.settings; }
   const TopologyPtr& topology() const { return state.topology; }

@@ -41,7 +41,7 @@ struct NodeCounters {
   std::array<std::atomic<uint64_t>, 3> command_log_ids = {};  // By LogKind.
   std::array<std::atomic<uint64_t>, 5> denials = {};          // By acl::Denied.
   std::atomic<bool> master_link_up = false;                   // With `replicaof`.
-  // From the StandbyRecord of this node's replica, if it has one.
+  // From the StandbyRecord of this node's first replica, if it has one.
   std::atomic<StandbyState> standby_state = StandbyState::kNever;
   std::atomic<base::Stamp> standby_until = 0;
   // While memory is short, one half-read request may grow. Several could wait for each other.

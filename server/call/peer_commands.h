@@ -78,7 +78,7 @@ inline constexpr Command kUploadDrop = {"upload.drop", 3,  kUploadStep, {1, 1, 1
 inline constexpr std::string_view kUploadLostError =
     "TRYAGAIN The value arrived too slowly, or its key has moved meanwhile: send it again";
 
-// Two probes that a participant answers itself.
+// Three probes that a participant answers itself.
 // reply.size command...  replies how large the command's reply is, after the commands of the
 // earlier such probes. It is an estimate if the participant lacks the memory to try the command.
 inline constexpr Command kReplySize = {
@@ -86,12 +86,17 @@ inline constexpr Command kReplySize = {
 // keys.awaited key...  replies whether a blocked client waits for one of them, as +yes or +no.
 inline constexpr Command kAwaitedKeys = {
     "keys.awaited", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+// standby.facts  replies with the partition's StandbyFacts.
+inline constexpr Command kStandbyFacts = {
+    "standby.facts", 1, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 // Each carries a StepRequest, which Participant runs, and then perhaps its WriteKind.
 inline constexpr Command kTransactionRead = {
     "transaction.read", -2, kRead | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 inline constexpr Command kTransactionWrite = {
     "transaction.write", -2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+inline constexpr Command kTransactionReplay = {  // See StepRequest::replays.
+    "transaction.replay", -2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 // Carries a SlotChunk.
 inline constexpr Command kSlotChunk = {
@@ -101,21 +106,26 @@ inline constexpr Command kSlotChunk = {
 inline constexpr Command kChangesStep = {
     "changes.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
-// Carries a StandbyStep.
+// Carries a StandbyStep to a coordinator.
 inline constexpr Command kStandbyStep = {
     "standby.step", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
+// Carries a StandbyWork, as the only command of a participant's work.
+inline constexpr Command kStandbyWork = {
+    "standby.work", 2, kWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 // Carries a StreamNote.
 inline constexpr Command kStreamNote = {
     "stream.note", 2, kMayWrite | kInternal, {}, RefuseStep, nullptr, "", "", ""};
 
 inline bool IsTransactionStep(const Command& command) {
-  return &command == &kTransactionRead || &command == &kTransactionWrite;
+  return &command == &kTransactionRead || &command == &kTransactionWrite ||
+         &command == &kTransactionReplay;
 }
 
 // Those that a participant runs under its locks.
-inline const Command* FindProbeCommand(std::string_view name) {
-  for (const Command* command : {&kAwaitKeys, &kReplySize, &kAwaitedKeys}) {
+inline const Command* FindLockedCommand(std::string_view name) {
+  for (const Command* command :
+       {&kAwaitKeys, &kReplySize, &kAwaitedKeys, &kStandbyFacts, &kStandbyWork}) {
     if (command->name == name) return command;
   }
   return nullptr;
@@ -124,8 +134,9 @@ inline const Command* FindProbeCommand(std::string_view name) {
 inline const Command* FindPeerCommand(std::string_view name) {
   for (const Command* command :
        {&kDatabasesInfo, &kDescribeObject, &kDigestValue, &kBarrier, &kAwaitKeys, &kSweepTag,
-        &kTransactionRead, &kTransactionWrite, &kSlotChunk, &kListUnreadable, &kDeleteUnreadable,
-        &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep, &kStandbyStep, &kStreamNote}) {
+        &kTransactionRead, &kTransactionWrite, &kTransactionReplay, &kSlotChunk, &kListUnreadable,
+        &kDeleteUnreadable, &kUploadPiece, &kUploadFinish, &kUploadDrop, &kChangesStep,
+        &kStreamNote}) {
     if (command->name == name) return command;
   }
   return nullptr;

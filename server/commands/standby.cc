@@ -1,6 +1,7 @@
 #include "server/commands/standby.h"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -21,19 +22,17 @@
 namespace server::commands {
 namespace {
 
-// A standby has all its keys in the first partition.
 void SubmitStandbyStep(Services& node, std::string_view step, OnOutcome answer) {
   if (node.state.clustered() && !node.topology()->formed)
     return answer(Outcome::Refused("CLUSTERDOWN This node is in no cluster yet"));
   PartitionCall request = PeerCallOf(kStandbyStep, step);
   SetCaller(request, {.forwards = true}, /*may_span=*/false);
-  Deferred command = DeferredOf(std::move(request), /*slot=*/0);
-  command.answer = std::move(answer);
-  node.partitions.Submit(/*partition=*/0, std::move(command));
+  node.transactions->Coordinate(std::make_shared<const PartitionCall>(std::move(request)),
+                                std::move(answer));
 }
 
 // A new role must outlast a power failure whatever appendfsync says, or two clusters could take
-// writes. So the reply waits until a majority has synced its entry.
+// writes. So the reply waits until a majority of each partition has synced its entry.
 class RoleChange final : public std::enable_shared_from_this<RoleChange> {
  public:
   RoleChange(Services& node, OnOutcome answer) : node_(node), answer_(std::move(answer)) {}
@@ -51,33 +50,43 @@ class RoleChange final : public std::enable_shared_from_this<RoleChange> {
     const std::optional<StandbyReply> reply = base::DecodeFields<StandbyReply>(bulk);
     if (!reply || reply->record.state == StandbyState::kNever)
       return answer_(Outcome::Replied(OkReply()));
-    index_ = reply->index;
+    indexes_ = reply->indexes;
     Poll();
   }
 
   void Poll() {
     constexpr int64_t kPollMs = 10;
     constexpr int kPollsMax = 1000;
-    const PartitionPlacement* placement =
-        node_.state.clustered() ? node_.state.PlacementOf(0) : nullptr;
-    const std::vector<raft::NodeId> replicas =
-        placement != nullptr ? placement->replicas : std::vector{node_.topology()->self};
-    if (2 * synced_.size() > replicas.size()) return answer_(Outcome::Replied(OkReply()));
+    bool is_synced = true;
+    for (uint32_t partition = 0; partition < indexes_.size(); ++partition)
+      is_synced = PollPartition(partition) && is_synced;
+    if (is_synced) return answer_(Outcome::Replied(OkReply()));
     if (++polls_ == kPollsMax)
       return answer_(Outcome::Refused("UNCERTAIN The new role is not on the disks yet"));
-    for (const raft::NodeId replica : replicas) {
-      if (synced_.contains(replica)) continue;
-      node_.persistence.ConfirmSync(
-          replica, /*partition=*/0, index_,
-          [self = shared_from_this(), replica] { self->synced_.insert(replica); });
-    }
     node_.scheduler.After(kPollMs, [self = shared_from_this()] { self->Poll(); });
+  }
+
+  // Returns true once a majority has synced.
+  bool PollPartition(uint32_t partition) {
+    const PartitionPlacement* placement =
+        node_.state.clustered() ? node_.state.PlacementOf(partition) : nullptr;
+    const std::vector<raft::NodeId> replicas =
+        placement != nullptr ? placement->replicas : std::vector{node_.topology()->self};
+    if (2 * synced_[partition].size() > replicas.size()) return true;
+    for (const raft::NodeId replica : replicas) {
+      if (synced_[partition].contains(replica)) continue;
+      node_.persistence.ConfirmSync(replica, partition, indexes_[partition],
+                                    [self = shared_from_this(), partition, replica] {
+                                      self->synced_[partition].insert(replica);
+                                    });
+    }
+    return false;
   }
 
   Services& node_;
   const OnOutcome answer_;
-  raft::Index index_ = 0;
-  std::set<raft::NodeId> synced_;
+  std::vector<raft::Index> indexes_;
+  std::map<uint32_t, std::set<raft::NodeId>> synced_;  // By partition.
   int polls_ = 0;
 };
 
@@ -85,7 +94,8 @@ class RoleChange final : public std::enable_shared_from_this<RoleChange> {
 
 void StandbyApply(SessionCall& call) {
   const std::optional<StandbyStep> step = base::DecodeFields<StandbyStep>(call.args[2]);
-  if (!step || step->kind != StandbyStep::Kind::kApply) return call.reply.Error(kMalformedRequest);
+  if (!step || step->kind != StandbyStep::Kind::kApply || step->record.state > StandbyState::kGap)
+    return call.reply.Error(kMalformedRequest);
   SubmitStandbyStep(call.node, call.args[2], call.session.DeferOutcome());
 }
 

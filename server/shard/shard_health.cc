@@ -8,6 +8,19 @@
 #include "server/shard/shard.h"
 
 namespace server {
+namespace {
+
+// The first partition with slots of which this node has a replica, or else 0.
+uint32_t FirstOwnPartition(const ShardState& state) {
+  for (uint32_t partition = 0; state.clustered() && partition < state.partitions(); ++partition) {
+    const PartitionPlacement* placement = state.PlacementOf(partition);
+    if (placement != nullptr && std::ranges::contains(placement->replicas, state.topology->self))
+      return partition;
+  }
+  return 0;
+}
+
+}  // namespace
 
 ShardHealth::ShardHealth(ShardLoop& loop, HostTable& hosts, ShardLog& log)
     : loop_(loop), hosts_(hosts), log_(log) {
@@ -62,8 +75,9 @@ void ShardHealth::PublishStats() {
     stats.keyspace_misses.Add(counts.misses);
   }
   WatchLogGrowth(log_bytes);
-  if (loop_.group().IndexOf(0) == loop_.index()) {
-    const PartitionHost* first = hosts_.Find(0);
+  if (const uint32_t own = FirstOwnPartition(loop_.state());
+      loop_.group().IndexOf(own) == loop_.index()) {
+    const PartitionHost* first = hosts_.Find(own);
     const StandbyRecord record = first ? StandbyRecordOf(first->keyspace()) : StandbyRecord();
     loop_.shared().counters.standby_until = record.until;
     loop_.shared().counters.standby_state = record.state;

@@ -165,8 +165,6 @@ Status SwitchOver(administration::Context& context) {
   return {};
 }
 
-// The writes are saved even if this cluster cannot be a standby yet. Its log may run out
-// while its partitions merge.
 Status Rejoin(administration::Context& context) {
   const Result<administration::Connector> connector = ConnectorOfSource(context);
   if (!connector) return std::unexpected(connector.error());
@@ -189,12 +187,13 @@ Status Rejoin(administration::Context& context) {
       " Refuse writes on " + context.connector.url().address.ToString() +
       " and its cluster, and let loomcache-admin follow replace its data?");
   if (!confirmed) return confirmed;
-  const auto demoted = own.Call({"STANDBY", "DEMOTE"});
+  if (const auto demoted = own.Call({"STANDBY", "DEMOTE"}); !demoted)
+    return Fail(demoted.error().what);
   base::Json json = {{"saved", 0}};
   if (Status saved = *was_source ? SaveLostWrites(context, own, *other, path, json) : Status();
       !saved)
     return saved;
-  const auto status = demoted.and_then([&](auto&&) { return server::AwaitNewBase(own); });
+  const server::LinkResult<void> status = server::AwaitNewBase(own);
   if (!status) return Fail(status.error().what + ". Then run this command again");
   context.terminal.Print(
       "This cluster is a standby now. loomcache-admin follow replaces its data.\n");

@@ -34,10 +34,6 @@ std::function<void(std::string error)> OkOrError(SessionCall& call) {
 void Resize(SessionCall& call, ResizeRequest::Kind kind) {
   const std::optional<uint32_t> value = base::ParseNumber<uint32_t>(call.args[2]);
   if (!value) return call.reply.Error("ERR value is not an integer or out of range");
-  const bool splits = kind == ResizeRequest::Kind::kIsolate ||
-                      (kind == ResizeRequest::Kind::kPartitions && *value > 1);
-  if (splits && IsStandby(call.node.state.counters.standby_state))
-    return call.reply.Error("ERR A standby has one partition: promote it first");
   call.node.membership.Resize({.kind = kind, .value = *value}, OkOrError(call));
 }
 

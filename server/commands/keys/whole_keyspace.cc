@@ -115,7 +115,8 @@ void ApplyPartialFlush(Call& call) {
     do {
       std::vector<std::string> names;
       cursor = call.db(index).Scan(cursor, kKeysAtOnce, [&](const storage::ItemHead& item) {
-        if (keys->ContainsKey(item.key())) names.emplace_back(item.key());
+        if (keys->ContainsKey(item.key()) && !call.keyspace().IsForeign(item.key()))
+          names.emplace_back(item.key());
       });
       for (const std::string& name : names) call.db(index).Delete(call.Hash(name));
     } while (cursor != 0);

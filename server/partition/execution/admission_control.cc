@@ -32,9 +32,12 @@ bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
          state.leader() != raft::kNobody;
 }
 
-// The step that loads the base, and the count of keys for INFO.
-bool RunsWithoutBase(const Command& command) {
-  return &command == &commands::kStandbyStep || &command == &commands::kDatabasesInfo;
+// An incomplete standby runs the steps that load a base or move slots, and the count of keys for
+// INFO. A step may be about to complete it, so the others wait for that lock, and are asked again.
+bool AwaitsKeys(const Command& command, const PartitionState& state) {
+  return IsIncomplete(state.standby_state()) && !state.locked().CoversAll() &&
+         &command != &commands::kTransactionReplay && &command != &commands::kTransactionWrite &&
+         &command != &commands::kSlotChunk && &command != &commands::kDatabasesInfo;
 }
 
 }  // namespace
@@ -42,8 +45,6 @@ bool RunsWithoutBase(const Command& command) {
 Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t monotonic_ms,
                                   bool nested) {
   if (!state_.started() || replacing_ || state_.has_unlogged_evictions())
-    return Admission::kLoading;
-  if (IsIncomplete(state_.standby_state()) && !RunsWithoutBase(command)) [[unlikely]]
     return Admission::kLoading;
   if (entry_.full() && !nested) [[unlikely]]
     entry_.Seal();
@@ -54,7 +55,7 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
     // A follower holds only committed state, unless it is a former leader that awaits a rebuild. A
     // learner's data may be arbitrarily old.
     if (stale && (command.flags & kWrite) == 0 && !state_.IsLeader() && !replica.rebuilding() &&
-        IsCurrent(state_, monotonic_ms) &&
+        IsCurrent(state_, monotonic_ms) && !AwaitsKeys(command, state_) &&
         replica.core().configuration().IsVoter(state_.options().raft.id)) {
       return Admission::kYes;
     }
@@ -64,6 +65,8 @@ Admission AdmissionControl::Admit(const Command& command, bool stale, uint64_t m
   }
   if (!state_.in_step() || monotonic_ms >= state_.node_lease_end_ms()) [[unlikely]]
     return Admission::kNoLeader;
+  if (AwaitsKeys(command, state_)) [[unlikely]]
+    return Admission::kLoading;
   if ((command.flags & kWrite) != 0) {
     if (!replica.CanPropose()) return Admission::kNoLeader;
     if (state_.is_standby()) [[unlikely]]

@@ -46,11 +46,14 @@ class PartitionState {
   const PartitionOptions& options() const { return options_; }
   storage::PartitionId id() const { return options_.id; }
   void StartLoggingEffects() { options_.log_effects = true; }  // See OpenEntry::StartLogging.
+  bool has_log() const { return has_log_; }                    // On disk.
+  void set_has_log(bool has) { has_log_ = has; }
 
   storage::Keyspace& keyspace() { return *keyspace_; }
   const storage::Keyspace& keyspace() const { return *keyspace_; }
   // The keys that transactions have locked. Empty unless this replica serves.
   Claims& locked() { return locked_; }
+  const Claims& locked() const { return locked_; }
   KeyCounts& key_counts() { return key_counts_; }
   uint64_t& random_state() { return random_state_; }
   const storage::Thresholds& thresholds() const { return thresholds_; }
@@ -128,6 +131,7 @@ class PartitionState {
   IterationTime own_time_;
   const IterationTime* time_ = &own_time_;
   uint64_t node_lease_end_ms_ = UINT64_MAX;
+  bool has_log_ = false;
   bool serving_ = false;
   bool in_step_ = true;
   bool paused_ = false;

@@ -1,11 +1,13 @@
 // What makes a partition a standby (docs/internals/standby.md). It is one record of the ledger, so
-// it changes in the same log entry as the keys that it describes.
+// it changes in the same log entry as the keys that it describes. Each partition has the same one.
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "base/hybrid_clock.h"
 #include "raft/core/types.h"
@@ -16,14 +18,15 @@ class Keyspace;
 
 namespace server {
 
-inline constexpr std::string_view kStandbyKey = "standby";  // In the ledger's database.
+// In the ledger's database. Each step also locks this name.
+inline constexpr std::string_view kStandbyKey = "standby";
 
 enum class StandbyState : uint8_t {
   kNever,  // The data is its own, as after kPromoted.
   kPromoted,
   kHeld,     // It has stopped its own writes, and has no source yet.
   kLoading,  // It has a part of a base.
-  kDamaged,  // An effect has failed, or a restart has dropped keys for lack of memory.
+  kDamaged,  // An effect has failed, a step has ended halfway, or a partition has lost data.
   kFollowing,
   kGap,  // The source's log does not continue its keys.
 };
@@ -65,12 +68,35 @@ struct StandbyStep {
 struct StandbyReply {
   StandbyRecord record = {};  // After the step.
   base::Stamp stamp = 0;      // A reader that has passed it has all writes from before the step.
-  raft::Index index = 0;      // Of the step's entry.
+  std::vector<raft::Index> indexes = {};  // Of the step's entry in each partition.
 
-  static auto Fields(auto& self) { return std::tie(self.record, self.stamp, self.index); }
+  static auto Fields(auto& self) { return std::tie(self.record, self.stamp, self.indexes); }
+};
+
+// What a partition says once a step has locked it.
+struct StandbyFacts {
+  StandbyRecord record = {};
+  std::string obstacle = {};  // The error of STANDBY DEMOTE, if it has one.
+
+  static auto Fields(auto& self) { return std::tie(self.record, self.obstacle); }
+};
+
+// A partition's share of a step, besides its effects. It replies with an error, or with the byte
+// '+' and a StandbyReply.
+struct StandbyWork {
+  bool changes = false;  // Otherwise it only replies.
+  uint64_t after = 0;    // These are as in StandbyStep.
+  bool empties = false;
+  StandbyRecord record = {};
+
+  static auto Fields(auto& self) {
+    return std::tie(self.changes, self.after, self.empties, self.record);
+  }
 };
 
 StandbyRecord StandbyRecordOf(const storage::Keyspace& keyspace);
+// The cluster's record, given those of its partitions in their order.
+StandbyRecord CombinedRecord(std::span<const StandbyRecord> records);
 StandbyRecord Damaged(StandbyRecord record);  // The record that follows such a fault.
 // For a single server whose keys differ from its log. A checkpoint must follow.
 void DamageStandbyUnlogged(storage::Keyspace& keyspace);

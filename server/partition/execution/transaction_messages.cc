@@ -80,6 +80,8 @@ bool IsValid(const StepRequest& request) {
 }
 
 const Command& RowOfStep(const StepRequest& request) {
+  if (request.replays && request.kind == StepRequest::Kind::kLock)
+    return commands::kTransactionReplay;
   const bool logs = request.kind > StepRequest::Kind::kRead || request.lock.staged;
   return logs ? commands::kTransactionWrite : commands::kTransactionRead;
 }
@@ -89,7 +91,7 @@ const Command& RowOfStep(const StepRequest& request) {
 const Command* StoredCommand::row() const {
   if (args.empty() || !IsDatabase(database)) return nullptr;
   const Command* command = FindCommand(args[0]);
-  if (command == nullptr) command = commands::FindProbeCommand(args[0]);
+  if (command == nullptr) command = commands::FindLockedCommand(args[0]);
   if (command != nullptr && !command->subcommands.empty() && args.size() >= 2)
     command = FindSubcommand(*command, args[1]);
   if (command == nullptr || command->handler == nullptr) return nullptr;
@@ -131,7 +133,7 @@ std::optional<StepRequest> StepRequestOf(const PartitionCall& call) {
   if (call.transaction || call.caller.stale) return std::nullopt;
   const PartitionCall::Step& step = call.steps.front();
   base::Reader in(step.args[1]);
-  StepRequest request;
+  StepRequest request{.replays = step.command == &commands::kTransactionReplay};
   base::TakeFields(in, request);
   if (request.kind == StepRequest::Kind::kCommitIf) base::TakeFields(in, request.awaited);
   if (!in.AtEnd()) base::TakeFields(in, request.lock.staged.emplace());

@@ -281,6 +281,9 @@ struct StepRequest {
   std::vector<TransactionId> forgotten = {};   // For kForget.
   // For the steps that lock. It is a further argument of the call, which 0.4.0 must not get.
   WriteKind write_kind = kUnknownWrite;
+  // For kLock on a standby, which refuses no such step. Its trials run as effects do, and its work
+  // runs at once. The call's command carries it.
+  bool replays = false;
 
   static auto Fields(auto& self) {
     return std::tie(self.kind, self.id, self.ticket, self.rank, self.lock_ttl_ms, self.lock,

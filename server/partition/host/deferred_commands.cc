@@ -17,7 +17,6 @@
 #include "server/partition/host/change_steps.h"
 #include "server/partition/host/partition_host.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
-#include "server/partition/host/standby_steps.h"
 #include "server/partition/replica/memory_shortage.h"
 #include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/tiering/value_tier.h"
@@ -156,7 +155,6 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   if (commands::IsTransactionStep(*command.command)) return RunStep(std::move(command), has_waited);
   if (command.command == &commands::kSlotChunk) return RunChunk(std::move(command));
   if (command.command == &commands::kChangesStep) return RunChanges(std::move(command));
-  if (command.command == &commands::kStandbyStep) return RunStandby(std::move(command));
   if (command.command == &commands::kStreamNote) return RunStreamNote(std::move(command));
   if (command.caller.slot_epoch != slot_epoch() && DependsOnSlots(*command.command))
     return command.answer(Outcome::Misrouted());
@@ -278,8 +276,10 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   }
 
   Outcome outcome;
+  const bool was_standby = partition_.state().is_standby();
   const Gate gate = participant_.Run(std::move(*request), *command.call, outcome.reply);
   pause.reset();
+  if (!was_standby && partition_.state().is_standby()) blocked_.EndAll(/*stale_too=*/false);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
   blocked_.OnUnlocked(runs_work);
   ServeBlocked();
@@ -310,18 +310,6 @@ void DeferredCommands::RunChanges(Deferred command) {
   Outcome outcome;
   const Gate gate = RunChangesStep(partition_, *step, status_.host().logged(), outcome.reply);
   replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
-}
-
-void DeferredCommands::RunStandby(Deferred command) {
-  const std::optional<StandbyStep> step = MessageOf<StandbyStep>(command);
-  if (!step || !partition_.CanPropose())
-    return command.answer(Outcome::Of(Outcome::Status::kUnsupported));
-  const bool was_standby = partition_.state().is_standby();
-  Outcome outcome;
-  const Gate gate = RunStandbyStep(partition_, *step, status_.host().logged(), outcome.reply);
-  if (!was_standby && partition_.state().is_standby()) blocked_.EndAll(/*stale_too=*/false);
-  replies_.AnswerWhenOpen(gate, std::move(outcome), std::move(command.answer));
-  ServeBlocked();
 }
 
 void DeferredCommands::RunStreamNote(Deferred command) {

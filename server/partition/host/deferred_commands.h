@@ -87,7 +87,6 @@ class DeferredCommands {
   void RunStep(Deferred command, bool has_waited);
   void RunChunk(Deferred command);
   void RunChanges(Deferred command);
-  void RunStandby(Deferred command);
   void RunStreamNote(Deferred command);
   discovery::SlotEpoch slot_epoch() const { return partition_.state().slot_record().epoch; }
   void RequeueLockWaiters();

@@ -52,7 +52,9 @@ PartitionHost::PartitionHost(const Options& options, const Environment& environm
       driver_(status_, partition_, saver_.get(), retention_, snapshots_, recovery_, deferred_,
               tier_, key_restorer_),
       slots_({status_, partition_, replies_, deferred_},
-             {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {}
+             {options.slot_slice_bytes, options.slot_slice_bytes / 8}) {
+  partition_.state().set_has_log(logged());
+}
 
 void PartitionHost::Load() {
   recovery_.Load([this](const raft::Replica::Restored& restored) {
@@ -74,6 +76,7 @@ raft::Index PartitionHost::StartLog(storage::SharedLog& log) {
   } while (!partition_.entry().empty());
   log.Reset(id(), core().last(), {.term = core().term(), .voted_for = core().id()});
   log_ = std::make_unique<PartitionLog>(log, id());
+  partition_.state().set_has_log(true);
   no_log_.ContinueIn(*log_);
   retention_.StartLog(log);
   recovery_.set_partition_log(*log_);

@@ -48,6 +48,7 @@ struct LockHolder {
   std::vector<WatchToken> watches = {};
   Caller caller = {};
   WriteKind write_kind = kUnknownWrite;
+  bool replays = false;     // See StepRequest.
   Work work = {};           // Once it is prepared: a copy of what the ledger holds.
   uint64_t last_piece = 0;  // See StagedPiece::number.
   std::map<std::pair<int, std::string>, ValueInTransit> in_transit = {};

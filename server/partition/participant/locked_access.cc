@@ -11,6 +11,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/field_codec.h"
 #include "resp/memory_errors.h"
 #include "server/call/command.h"
 #include "server/call/command_memory.h"
@@ -24,6 +25,7 @@
 #include "server/partition/execution/errors.h"
 #include "server/partition/execution/key_prefetcher.h"
 #include "server/partition/participant/dry_run.h"
+#include "server/partition/participant/standby_work.h"
 #include "server/partition/participant/trial_runner.h"
 #include "storage/keyspace/note_index.h"
 #include "storage/keyspace/tiering/value_tier.h"
@@ -184,6 +186,8 @@ class Prober {
     if (row == &commands::kAwaitedKeys) {
       const bool is_awaited = IsAwaited(std::span(args_).subspan(1), probe.database);
       resp::Writer(reply, 2).Simple(is_awaited ? "yes" : "no");
+    } else if (row == &commands::kStandbyFacts) {
+      reply = base::EncodeFields(StandbyFactsOf(partition_.state()));
     } else if (row->verb() == Verb::kScanKeys || row->verb() == Verb::kListKeys) {
       lacks_memory_ = lacks_memory_ || !ReadPage(*row, probe.database, reply);
     } else {
@@ -400,6 +404,7 @@ size_t MemoryToRun(Partition& partition, const LockHolder& holder, const Work& w
 // memory limit before the decision. So no command is refused for its size.
 std::vector<std::string> RunWork(Partition& partition, const LockHolder& holder, const Work& work,
                                  size_t reserved_bytes, base::Reservation loads) {
+  if (IsStandbyWork(work)) return {RunStandbyWork(partition, work)};
   const storage::ValueTier& tier = partition.keyspace().tier();
   CommandServices& services = partition.services();
   std::vector<std::string> replies;

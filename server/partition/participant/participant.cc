@@ -11,6 +11,7 @@
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
 #include "server/partition/participant/locked_access.h"
+#include "server/partition/participant/standby_work.h"
 
 namespace server {
 namespace {
@@ -34,6 +35,20 @@ bool CannotHold(const Eviction& eviction, const Work& work) {
          std::ranges::any_of(work.effects, is_too_large);
 }
 
+// Returns the error of work that would grow beyond maxmemory, or an empty string.
+std::string RefusalToGrow(Partition& partition, const Work& work) {
+  if (CannotHold(partition.eviction(), work)) return std::string(kOutOfMemoryError);
+  Execution& execution = partition.execution();
+  for (const auto* list : {&work.commands, &work.effects}) {
+    if (!partition.eviction().over_memory() && !partition.eviction().exhausted()) break;
+    for (const StoredCommand& command : *list) {
+      if (!execution.MayGrow(*command.row()))
+        return resp::LackError(execution.memory().End(/*kept_bytes=*/0));
+    }
+  }
+  return {};
+}
+
 // An attempt also holds memory for its other partitions, which is free again before the next one.
 // Nobody knows how much, so the room grows as long as refusals follow each other.
 size_t PlanRoom(Partition& partition, RefusedWork& refused, size_t bytes) {
@@ -53,17 +68,12 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
                         RefusedWork& refused) {
   constexpr size_t kUnreservedWorkBytes = 1 << 20;  // A full node must still run deletions.
   constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
-  if (CannotHold(partition.eviction(), work)) return std::string(kOutOfMemoryError);
-  Execution& execution = partition.execution();
-  for (const auto* list : {&work.commands, &work.effects}) {
-    if (!partition.eviction().over_memory() && !partition.eviction().exhausted()) break;
-    for (const StoredCommand& command : *list) {
-      if (!execution.MayGrow(*command.row()))
-        return resp::LackError(execution.memory().End(/*kept_bytes=*/0));
-    }
-  }
+  const bool replays = IsStandbyWork(work);
+  std::string refusal =
+      replays ? std::string(RefusalOfStandbyWork(partition, work)) : RefusalToGrow(partition, work);
+  if (!refusal.empty()) return refusal;
   const base::BudgetRef budget = partition.options().memory;
-  const size_t work_bytes = work.bytes();
+  const size_t work_bytes = replays ? 0 : work.bytes();
   const size_t run_bytes = MemoryToRun(partition, holder, work);
   const size_t bytes = run_bytes + (work_bytes > kUnreservedWorkBytes ? kCopies * work_bytes : 0);
   if (bytes <= base::kUnreservedBytes) return {};
@@ -106,7 +116,8 @@ Gate Participant::Run(StepRequest request, const PartitionCall& call, std::strin
   using Kind = StepRequest::Kind;
   assert(term_ != 0);
   const Kind kind = request.kind;
-  const bool logs = kind > Kind::kRead || request.lock.staged;
+  const bool logs =
+      kind > Kind::kRead || request.lock.staged || (request.replays && request.work.writes());
   StepReply reply;
   Gate gate;
   switch (kind) {
@@ -156,7 +167,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   const LockRequest& wanted = request.lock;
   StepReply reply{.event_classes = partition_.notifier().event_classes()};
   // Admission may evict, so it precedes the check of the watched keys.
-  if (wanted.claim.writes && partition_.CanPropose()) {
+  if (wanted.claim.writes && !request.replays && partition_.CanPropose()) {
     reply.error = MakeRoom(wanted.claim.keys.size(), request.write_kind);
     if (!partition_.CanPropose()) return AbortedStep();  // The evictions have filled the log.
   }
@@ -175,6 +186,11 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     const std::string_view error = reply.error.empty() ? staging_.Add(*wanted.staged) : reply.error;
     if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
     holder->last_piece = wanted.staged->number;
+  }
+  if (request.replays && IsStandbyWork(request.work)) {
+    const std::string_view error = RefusalOfStandbyWork(partition_, request.work);
+    if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
+    RunStandbyWork(partition_, request.work);  // If it fails, the last work finds another record.
   }
   return ReadLocked(partition_, *holder, wanted, std::move(reply));
 }
@@ -210,7 +226,8 @@ LockHolder* Participant::Grant(const StepRequest& request, const PartitionCall& 
                       .lock_ttl_ms = request.lock_ttl_ms,
                       .watches = request.lock.watches,
                       .caller = call.caller,
-                      .write_kind = request.write_kind},
+                      .write_kind = request.write_kind,
+                      .replays = request.replays},
                      term_);
 }
 

@@ -45,10 +45,10 @@ void StagingArea::DropAbandoned() {
   if (now_ms < next_check_ms_ || !partition_.CanPropose() || partition_.admission().disk_full())
     return;
   next_check_ms_ = now_ms + kCheckEveryMs;
-  if (partition_.state().is_standby()) return;  // Its source drops them.
   std::map<std::string, Progress> before = std::exchange(of_clients_, {});
   for (const std::string& name : storage::StagedValue::Names(partition_.keyspace())) {
-    const std::string key = name.substr(name.find(':') + 1);
+    if (partition_.state().is_standby() && commands::IsStagedBySource(name)) continue;
+    const std::string_view key = commands::KeyOfStaged(name);
     if (name.starts_with(commands::kStagedByTransaction)) {
       // A transaction holds the key's lock from its first piece until it has published the value.
       if (!partition_.locked().Covers(key)) Drop(name);

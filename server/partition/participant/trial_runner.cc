@@ -54,7 +54,8 @@ void TrialRunner::Operate(const Operation& operation) {
   left_key_ = false;
   PartitionState& state = partition_.state();
   KeyCounts counts;
-  const Call::Environment environment{.log = this,
+  const Call::Environment environment{.applying = holder_.replays,
+                                      .log = holder_.replays ? nullptr : this,
                                       .gate = this,
                                       .random = &state.random_state(),
                                       .counts = &counts,
@@ -69,12 +70,13 @@ void TrialRunner::Operate(const Operation& operation) {
             {.keyspace = state.keyspace(),
              .now_ms = now_ms_,
              .database = trial_->of.database,
-             .may_expire = holder_.claim.writes,
+             .may_expire = holder_.claim.writes && !holder_.replays,
              .reads = command.Has(kRead),
              .events = this});
   reply.set_is_copied(true);
   reply.BeginReply(environment.memory);
   command.handler(call);
+  if (holder_.replays && command.Has(kWrite)) LogAsIs(trial_->of.database);
   lacks_memory_ = lacks_memory_ || reply.overflowed();
   args_ = {};
   result_.hits = static_cast<uint32_t>(counts.hits);

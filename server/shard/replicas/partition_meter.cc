@@ -34,7 +34,7 @@ void PartitionMeter::Measure(Coordinator& coordinator) {
     measured_.partitions.push_back(
         {.partition = host->id(),
          .epoch = host->state().map().EpochOf(host->id()),
-         .idle = host->slots().idle() && !host->state().is_standby(),
+         .idle = host->slots().idle(),
          .vacant = host->slots().vacant(),
          .bytes = host->keyspace().charged_slot_bytes(),
          .load = traffic.load,

@@ -149,7 +149,8 @@ void Coordinator::Start(SpanningCall call) {
     if (outcome.status != Outcome::Status::kMisrouted) return call.answer(std::move(outcome));
     context_.sender.AwaitNextMap(version, {[this, call] { Start(call); }, call.answer});
   };
-  std::shared_ptr<Plan> plan = MakeProbePlan(*call.call, env);
+  std::shared_ptr<Plan> plan = MakeStandbyPlan(*call.call, env);
+  if (!plan) plan = MakeProbePlan(*call.call, env);
   if (!plan) plan = MakeSplitPlan(*call.call, env);
   if (!plan) plan = MakeWorkspacePlan(*call.call, env, context_.NextSeed());
   if (!call.wait) return groups_.Run(std::move(call), std::move(plan), version);

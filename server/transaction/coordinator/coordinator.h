@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/api/transactions_api.h"
 #include "server/transaction/coordinator/call_groups.h"
 #include "server/transaction/coordinator/joined_keys.h"
 #include "server/transaction/coordinator/spanning_wait.h"
@@ -17,7 +18,7 @@
 
 namespace server {
 
-class Coordinator {
+class Coordinator final : public TransactionsApi {
  public:
   // `id` must be random.
   Coordinator(uint64_t id, CoordinatorEnvironment env) : context_{std::move(env), {id, 0}} {}
@@ -28,10 +29,13 @@ class Coordinator {
   RunPtr NewRun();
   void Reuse(RunPtr run);
 
-  // These four only queue work for Flush, so they may be called from anywhere.
+  // These five only queue work for Flush, so they may be called from anywhere.
   // Serve takes the run through one round, which answers some of its units, or usually all.
   void Serve(const RunPtr& run);
   void Run(SpanningCall call);
+  void Coordinate(std::shared_ptr<const PartitionCall> call, OnOutcome answer) override {
+    Run({std::move(call), std::move(answer)});
+  }
   void Submit(uint32_t partition, Deferred command);  // To its leader, on any node.
   void Recover(uint32_t partition, const Overdue& transaction);
 

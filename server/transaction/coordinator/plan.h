@@ -39,7 +39,7 @@ class Plan {
   struct Next {
     std::string_view error = {};
     ByPartition<LockRequest> locks = {};  // If there are any, OnLocked is called again.
-    ByPartition<Work> work = {};
+    ByPartition<Work> work = {};          // Beside `locks`, it runs at once; see replays().
     bool relays = false;  // The round passes on a piece, and does not make later ones longer.
     ByPartition<size_t> reply_bytes = {};  // What the work will return; see ReserveReplies.
   };
@@ -48,6 +48,9 @@ class Plan {
 
   // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
   virtual bool is_unbounded() const { return false; }
+  // Whether it applies the effects of a standby's source; see StepRequest::replays. It then wins
+  // each conflict, because work that has run at once cannot be repeated.
+  virtual bool replays() const { return false; }
   // For the reserve of a store. `call` is the transaction's, and may only stand for the real work.
   virtual WriteKind FindWriteKind(const PartitionCall& call) const { return KindOf(call); }
   // Starts an attempt. The caller sets Claim::writes.
@@ -90,6 +93,8 @@ inline bool RefusalApplies(std::string_view refusal, const Command& command) {
 // The plans, in order of preference. All but the last return null for a call that they cannot run.
 // The arguments must outlive the plan.
 
+// A step of STANDBY runs in all partitions.
+std::unique_ptr<Plan> MakeStandbyPlan(const PartitionCall& call, const CoordinatorEnvironment& env);
 // A single pop, move or stream read inspects its keys, and then runs as commands on one key each.
 std::unique_ptr<Plan> MakeProbePlan(const PartitionCall& call, const CoordinatorEnvironment& env);
 // Each command runs where its keys are, in parts if it treats keys independently.

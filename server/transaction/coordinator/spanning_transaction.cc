@@ -36,7 +36,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       client_(std::move(call)),
       plan_(std::move(plan)),
       map_version_(map_version),
-      rank_{context.env.time.wall_ms, context.NextId()},
+      rank_{plan_->replays() ? 0 : context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
       lifetime_(client_.call->bytes(), context.usual_ms) {
   if (context.env.names_write_kinds && context.env.names_write_kinds())
@@ -104,10 +104,11 @@ bool SpanningTransaction::OnSilence(std::vector<uint32_t> silent) {
   return false;
 }
 
-void SpanningTransaction::Lock(ByPartition<LockRequest> locks) {
+void SpanningTransaction::Lock(ByPartition<LockRequest> locks, ByPartition<Work> work) {
   ByPartition<PartitionCall> calls;
   for (auto& [partition, lock] : locks)
-    calls[partition] = LockCall(partition, {.lock = std::move(lock)});
+    calls[partition] =
+        LockCall(partition, {.lock = std::move(lock), .work = std::move(work[partition])});
   if (const std::string_view error = WhyTooLarge(calls); !error.empty())
     return Fail(Refusal(error));
   Send(std::move(calls), /*repeat_ms=*/0, &SpanningTransaction::OnLocked);
@@ -147,7 +148,8 @@ void SpanningTransaction::OnRenewed(Replies replies) {
       reply_memory_.Settle(kCoordinatorReplyCopies * next.reply_bytes[partition]);
   }
   if (next.relays) lifetime_.OnRelayed();
-  next.locks.empty() ? Prepare(std::move(next.work)) : Lock(std::move(next.locks));
+  next.locks.empty() ? Prepare(std::move(next.work))
+                     : Lock(std::move(next.locks), std::move(next.work));
   lifetime_.AddScriptTime(now_ms() - before_ms);  // Sending a step reads the clock.
 }
 
@@ -393,10 +395,11 @@ PartitionCall SpanningTransaction::CallTo(uint32_t partition, StepRequest reques
 PartitionCall SpanningTransaction::LockCall(uint32_t partition, StepRequest request) {
   request.rank = rank_;
   request.write_kind = write_kind_;
+  request.replays = plan_->replays();
   request.lock_ttl_ms = static_cast<uint32_t>(LockTtlMs());
   shares_[partition].locks_end_ms = now_ms() + request.lock_ttl_ms;
   request.lock.claim.writes = client_.call->may_write();
-  if (const KeySampler* sampler = context_.env.sampler)
+  if (const KeySampler* sampler = context_.env.sampler; sampler != nullptr && !request.replays)
     sampler->CollectPrefixes(request.lock.claim.keys, cost_.prefixes);
   PartitionCall call = CallTo(partition, std::move(request));
   call.caller = client_.call->caller;

@@ -95,7 +95,7 @@ class SpanningTransaction : public std::enable_shared_from_this<SpanningTransact
   void KeepLocksForPrepare(ByPartition<LockRequest>& locks);
   void WatchProgress();
   bool OnSilence(std::vector<uint32_t> silent);
-  void Lock(ByPartition<LockRequest> locks);
+  void Lock(ByPartition<LockRequest> locks, ByPartition<Work> work = {});
   void OnLocked(Replies replies);
   void OnRenewed(Replies replies);
   void Prepare(ByPartition<Work> work);

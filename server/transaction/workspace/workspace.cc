@@ -43,15 +43,16 @@ Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment&
       memory_(memory),
       operations_(fetched.operations()),
       writes_(sequence.calls.front()->may_write()),
-      environment_{.log = this,
+      environment_{.applying = sequence.replays,
+                   .log = sequence.replays ? nullptr : this,
                    .gate = this,
                    .random = &conditions.repetition.random,
                    .counts = &counts_,
-                   .runner = this,
+                   .runner = sequence.replays ? nullptr : this,
                    .thresholds = &env.workspace.thresholds,
                    .databases = env.workspace.databases,
                    .memory = memory.get()},
-      keys_(fetched.copies(), env.workspace, conditions.now_ms, *this),
+      keys_(fetched.copies(), env.workspace, sequence.replays ? 0 : conditions.now_ms, *this),
       scan_(keys_, fetched.copies(), env.map, conditions.now_ms),
       splitter_(env, keys_.keyspace()),
       messages_(env.services) {
@@ -100,7 +101,9 @@ void Workspace::RunNested(const Command& command, std::span<const std::string_vi
     audit.moment = env_.services.Moment();
     ran_.Add(std::move(audit));
   }
-  if (!reply.FailureAt(begin).empty()) ++nested_errors_;
+  if (reply.FailureAt(begin).empty()) return;
+  ++nested_errors_;
+  if (sequence_.replays && error_.empty() && !lacks()) error_ = kEffectFailedError;
 }
 
 void Workspace::RunCommand(const Nested& nested) {
@@ -166,7 +169,7 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
             {.keyspace = keys_.keyspace(),
              .now_ms = conditions_.now_ms,
              .database = nested.database,
-             .may_expire = writes_,
+             .may_expire = writes_ && !sequence_.replays,
              .reads = command.Has(kRead) && !nested.is_probe,
              .events = this,
              .user = call_->caller.rights.get()});
@@ -175,6 +178,7 @@ void Workspace::RunHere(const Nested& nested, const Carry* carry) {
                                                                  : environment_.memory);
   if (carry != nullptr) keys_.BeginCarry(*carry);
   command.handler(call);
+  if (sequence_.replays && command.Has(kWrite)) LogAsIs(nested.database);
   nested.reply.EndReply();
   nested.reply.BeginReply(base::kUnlimitedMemory);
   if (!command.Has(kNeedsNoValue)) {

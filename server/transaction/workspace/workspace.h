@@ -28,12 +28,18 @@
 
 namespace server {
 
+inline constexpr std::string_view kEffectFailedError =
+    "ERR The standby needs a new base, because an effect on several partitions has failed";
+
 // Calls that run one after another. Either all of them may write, or none.
 struct CallSequence {
   std::vector<const PartitionCall*> calls;
   // No client is blocked on these keys. A run ends after a call that changes any other key, so that
   // blocked clients are served before the next call.
   std::set<KeyName> unawaited = {};
+  // The commands are effects from a log: they run without a clock, and are their own effects. If
+  // one fails, the run ends with kEffectFailedError.
+  bool replays = false;
 
   // Of the last run. It has a reply for the first call, and for each later one that it has reached.
   std::vector<std::string> replies = {};

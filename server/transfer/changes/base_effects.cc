@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/call/staged_names.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/transfer/changes/base_walk.h"
 #include "server/transfer/redis/base_mark.h"
@@ -64,7 +65,7 @@ class BaseBatcher {
   }
 
   void AddInPieces(int database, const storage::Item& item) {
-    constexpr std::string_view kName = "base";
+    const std::string name = commands::NameInPartition("base:" + std::string(item.key()), 0);
     const std::string size = std::to_string(storage::EncodedSizeIfKnown(item));
     uint64_t offset = 0;
     uint64_t cursor = 0;
@@ -73,11 +74,11 @@ class BaseBatcher {
       cursor = storage::EncodeValuePart(item, cursor, bytes);
       for (size_t begin = 0; begin < bytes.size(); begin += batch_bytes_) {
         const std::string_view piece = std::string_view(bytes).substr(begin, batch_bytes_);
-        Add(0, {"staged.add", kName, std::to_string(offset + begin), size, piece});
+        Add(0, {"staged.add", name, std::to_string(offset + begin), size, piece});
       }
       offset += bytes.size();
     } while (cursor != 0 && status_);
-    Add(database, {"staged.publish", item.key(), kName});
+    Add(database, {"staged.publish", item.key(), name});
   }
 
   void AddStagedRow() {
@@ -86,10 +87,11 @@ class BaseBatcher {
       status_ = std::unexpected("a staged value is damaged");
       return;
     }
+    if (!row->key.contains(':')) return;  // The stream has no value that merely moves.
     staged_row_ += row->piece;
     if (row->continues) return;
-    Add(0,
-        {"staged.row", NameInPartition(row->key, row->partition), std::exchange(staged_row_, {})});
+    Add(0, {"staged.row", commands::NameInPartition(row->key, row->partition),
+            std::exchange(staged_row_, {})});
   }
 
   BaseWalk walk_;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "discovery/home_keys.h"
+#include "server/call/staged_names.h"
 #include "server/partition/execution/effect_batch.h"
 #include "server/transfer/redis/load_errors.h"
 
@@ -30,7 +31,7 @@ ChangeStatus ForEachPortableEffectOf(const LoggedChange& change, EffectVisitor v
     std::string word;
     if (verb == Verb::kStage || verb == Verb::kStoreStaged) {
       std::string_view& name = effect.args[verb == Verb::kStage ? 1 : 2];
-      name = word = NameInPartition(name, change.partition);
+      name = word = commands::NameInPartition(name, change.partition);
       effect.raw = {};
     } else if (is_partial && IsFlush(*effect.command)) {
       effect.args = {"keys.flush", change.keys};
@@ -47,10 +48,6 @@ bool ConcernsSomeSlots(const LoggedChange& change) {
   if (change.keys.empty()) return false;
   const std::optional<discovery::KeySet> keys = discovery::KeySet::Parse(change.keys);
   return !keys || keys->slots != discovery::SlotSet::All();
-}
-
-std::string NameInPartition(std::string_view staged, uint32_t partition) {
-  return std::string(staged) + "@" + std::to_string(partition);
 }
 
 }  // namespace server

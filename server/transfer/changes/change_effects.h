@@ -35,7 +35,5 @@ inline bool IsFlush(const Command& command) {
 }
 // Whether it flushes or swaps, but not the keys of all slots.
 bool ConcernsSomeSlots(const LoggedChange& change);
-// Two partitions may stage a value of the same name while its key moves.
-std::string NameInPartition(std::string_view staged, uint32_t partition);
 
 }  // namespace server

@@ -5,6 +5,7 @@
 #include "base/parse_number.h"
 #include "server/call/call.h"
 #include "server/call/key_positions.h"
+#include "server/call/staged_names.h"
 #include "server/transfer/redis/load_errors.h"
 
 namespace server {
@@ -47,7 +48,7 @@ void ChangedKeys::Insert(int database, storage::ItemPtr item, storage::Tags tags
 ChangedKeys::Status ChangedKeys::AddStaged(const StagedRow& row) {
   staged_row_ += row.piece;
   if (row.continues) return {};
-  const std::string name = NameInPartition(row.key, row.partition);
+  const std::string name = commands::NameInPartition(row.key, row.partition);
   const std::string value = std::exchange(staged_row_, {});
   const std::string_view effect[] = {"staged.row", name, value};
   return Run(*CommandOf(effect), effect, /*database=*/0, /*now_ms=*/0);

@@ -1,6 +1,7 @@
 // A cluster as the standby of a single server, and their change of places.
 #include "tests/simulation/workloads/standby.h"
 
+#include "base/parse_number.h"
 #include "server/transfer/changes/standby_roles.h"
 #include "tests/simulation/scenarios/fleet.h"
 
@@ -66,7 +67,7 @@ class Sites {
     });
   }
 
-  Fleet fleet{{.traits = {"one-redis", "forwarding"}, .partitions = 1}};
+  Fleet fleet{{.traits = {"one-redis", "forwarding"}, .partitions = 3}};
   SimLink single{fleet.cluster, kSingle};
   SimLink cluster{fleet.cluster};
   int bases = 0;
@@ -135,6 +136,57 @@ TEST_CASE(
     CHECK(has_survived);
   });
   CHECK(sites.bases == 1);
+}
+
+// A step with a flush and a later RENAME across partitions runs in two parts.
+TEST_CASE("standby: readers see no half of a step, through splits and merges") {
+  Sites sites;
+  const std::string one = sites.fleet.KeyOf(0);
+  const std::string two = sites.fleet.KeyOf(1);
+  const std::string three = sites.fleet.KeyOf(2);
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    int count = 0;
+    const auto write = [&] {
+      Client client(sites.fleet.cluster, Sites::kSingle);
+      for (; count < 600; sites.fleet.Run(11 * kMillisecond)) {
+        const std::string value = std::to_string(++count);
+        const Words first = count % 10 == 0 ? Words{"FLUSHDB"} : Words{"DEL", one, two};
+        client.Pipeline({{"MULTI"},
+                         first,
+                         {"SET", three, value},
+                         {"COPY", three, one},
+                         {"RENAME", three, two},
+                         {"SET", "count", value},
+                         {"EXEC"}});
+      }
+    };
+    const auto read = [&] {
+      Client client(sites.fleet.cluster);
+      for (int newest = 0; newest < 600; sites.fleet.Run(kMillisecond / 2)) {
+        // Each read may see a later step than the one before.
+        for (const std::string& key : {one, two, std::string("count")}) {
+          const Reply reply = client.Call({"GET", key});
+          if (newest == 0 && reply.text.empty()) continue;
+          const int seen = base::ParseNumber<int>(reply.text).value_or(-1);
+          CHECK_MESSAGE(seen >= newest, key, " is ", reply.text);
+          if (seen < newest) return;
+          newest = seen;
+        }
+      }
+    };
+    const auto resize = [&] {
+      for (const char* partitions : {"5", "1", "4"}) {
+        sites.fleet.Run(2 * kSecond);
+        CHECK(sites.Ask(kClientSeat, {"CLUSTER", "PARTITIONS", partitions}) == "OK");
+      }
+    };
+    sites.fleet.cluster.Together({write, read, resize});
+    sites.fleet.AwaitWhole();
+    CHECK(sites.fleet.registry().map.partitions() == 4);
+    for (uint32_t partition = 0; partition < 4; ++partition)
+      CHECK(sites.Ask(kClientSeat, {"DEL", sites.fleet.KeyOf(partition)}).starts_with("READONLY"));
+  });
 }
 
 TEST_CASE("standby: it keeps its keys when the source returns empty") {

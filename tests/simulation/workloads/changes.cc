@@ -85,7 +85,8 @@ class ChangesWorkload {
 
   void Run() {
     stage_.Together({[this] { writers_[0].Run(); }, [this] { writers_[1].Run(); },
-                     [this] { FlushOften(); }, [this] { Follow(); }, [this] { TakeBases(); }});
+                     [this] { FlushOften(); }, [this] { CombineKeys(); }, [this] { Follow(); },
+                     [this] { TakeBases(); }});
     for (const SimStandby::Sample& sample : standby_.samples()) CheckStandby(sample);
     for (const ContinuousBackup::History& history : backup_.histories()) Check(history);
     Seat seat = stage_.AnySeat();
@@ -137,6 +138,31 @@ class ChangesWorkload {
       return backup_.TakeBase(seat);
     });
     has_ended_ = true;
+  }
+
+  // The standby has other partitions, so these keys may be together only at the source.
+  void CombineKeys() {
+    Client client(stage_);
+    for (int number = 0; !stage_.calm(); stage_.Think(100 * kMillisecond), ++number) {
+      const auto any = [this](const std::string& type) {
+        return "combined:" + type + std::to_string(stage_.random.Below(4));
+      };
+      const std::string value = std::to_string(number) + std::string(stage_.random.Below(600), 'v');
+      const std::vector<Words> commands = {{"RPUSH", any("list"), value, value},
+                                           {"LTRIM", any("list"), "-20", "-1"},
+                                           {"LMOVE", any("list"), any("list"), "LEFT", "RIGHT"},
+                                           {"RENAME", any("list"), any("list")},
+                                           {"SET", any("text"), value, "PX", "300"},
+                                           {"MSET", any("text"), value, any("text"), "short"},
+                                           {"COPY", any("text"), any("text"), "REPLACE"},
+                                           {"SADD", any("set"), std::to_string(number % 20)},
+                                           {"SDIFFSTORE", any("set"), any("set"), any("set")},
+                                           {"SUNIONSTORE", any("set"), any("set"), any("set")}};
+      std::vector<Words> pipeline;
+      for (uint64_t count = stage_.random.Between(1, 6); count > 0; --count)
+        pipeline.push_back(commands[stage_.random.Below(commands.size())]);
+      client.Pipeline(pipeline);
+    }
   }
 
   // Each flush has a client name of its own, so that the trail does not count it as a repetition.

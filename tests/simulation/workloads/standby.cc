@@ -54,7 +54,13 @@ void SimStandby::Run() {
     for (stage_.Think(4 * kSecond); !has_ended && !stage_.calm(); stage_.Think(4 * kSecond))
       site_.Disturb();
   };
-  stage_.Together({follow, disturb});
+  const auto look = [&] {
+    for (stage_.Think(2 * kSecond); !has_ended; stage_.Think(2 * kSecond)) {
+      SimLink link(stage_, site_.AnySeat());
+      TakeKeys(link);
+    }
+  };
+  stage_.Together({follow, disturb, look});
   CatchUp();
   TakeSample();
   Promote();
@@ -111,12 +117,16 @@ void SimStandby::TakeSample() {
   if (!view || view->record.state != server::StandbyState::kFollowing) return;
   const Reply write = Client(stage_, site_.AnySeat()).Call({"SET", "written", "on the standby"});
   if (!IsError(write)) stage_.Violation("the standby has taken a write");
-  const auto file = standby_.FetchBase();
+  const bool is_exact = view->position.base.some_until == 0;
+  TakeKeys(standby_, is_exact ? std::optional(view->record.until) : std::nullopt);
+}
+
+void SimStandby::TakeKeys(SimLink& link, std::optional<base::Stamp> moment) {
+  const auto file = link.FetchBase();
   if (!file) return;
   auto keys = KeysIn(**file);
   if (!keys) return stage_.Violation("the standby's backup is bad: " + keys.error());
-  Sample& sample = samples_.emplace_back(std::move(*keys));
-  if (view->position.base.some_until == 0) sample.moment = view->record.until;
+  samples_.push_back({std::move(*keys), moment});
 }
 
 void SimStandby::Promote() {

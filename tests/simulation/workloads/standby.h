@@ -37,7 +37,7 @@ class SimStandby {
  public:
   struct Sample {
     RestoredKeys keys;
-    std::optional<base::Stamp> moment;  // Unknown while its base has later writes too.
+    std::optional<base::Stamp> moment;  // Unknown during a step, and while the base is ahead.
   };
 
   explicit SimStandby(Stage& stage) : stage_(stage) {}
@@ -51,6 +51,7 @@ class SimStandby {
   void StartRelay();
   bool Step();
   void TakeSample();
+  void TakeKeys(SimLink& link, std::optional<base::Stamp> moment = std::nullopt);
   void Promote();
 
   Stage& stage_;

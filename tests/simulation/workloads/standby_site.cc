@@ -10,7 +10,7 @@
 namespace sim {
 
 StandbySite::StandbySite(Stage& stage) : stage_(stage), seats_{stage.plan.nodes + 3} {
-  if (!stage.plan.Has("single") && stage.random.Percent(50)) FormCluster();
+  if (!stage.plan.Has("single") && stage.random.Percent(75)) FormCluster();
 }
 
 void StandbySite::FormCluster() {
@@ -21,10 +21,12 @@ void StandbySite::FormCluster() {
     seeds += (seeds.empty() ? "" : ",") + stage_.AddressOf(seat).host() + ":" +
              std::to_string(kPeerPort);
   }
+  const std::string partitions = DrawPartitions();
   for (const Seat seat : seats_) {
     SettingTexts& settings = stage_.settings(seat);
-    settings = {{"cluster-enabled", "yes"},  {"cluster-view", "one-redis"}, {"partitions", "1"},
-                {"replication-factor", "3"}, {"bootstrap-expect", "3"},     {"seeds", seeds}};
+    settings = {{"cluster-enabled", "yes"}, {"cluster-view", "one-redis"},
+                {"partitions", partitions}, {"replication-factor", "3"},
+                {"bootstrap-expect", "3"},  {"seeds", seeds}};
     for (const char* name :
          {"cluster-join", "cluster-allow-join", "discovery", "discovery-dns-service", "pod-name"})
       settings[name] = "";
@@ -32,6 +34,8 @@ void StandbySite::FormCluster() {
   may_replace_disk_ = true;
   stage_.Count("standby: clusters");
 }
+
+std::string StandbySite::DrawPartitions() { return std::to_string(stage_.random.Between(1, 5)); }
 
 void StandbySite::StartStopped() {
   for (const Seat seat : seats_) {
@@ -44,6 +48,9 @@ void StandbySite::Shutdown() {
 }
 
 void StandbySite::Disturb() {
+  if (seats_.size() > 1 && stage_.random.Percent(30) &&
+      !IsError(Client(stage_, AnySeat()).Call({"CLUSTER", "PARTITIONS", DrawPartitions()})))
+    stage_.Count("standby: resizes");
   Machine& machine = stage_.machine(AnySeat());
   while (!Strike(static_cast<Fault>(stage_.random.Below(kFaultKinds)), machine)) continue;
   stage_.Count("standby: faults");

@@ -1,8 +1,9 @@
-// The machines of the other region: a single server or a cluster of three, with faults of their
-// own. The nemesis knows only the first region, but its loss and delay of packets reach this one
-// too.
+// The machines of the other region: a single server or a cluster of three, with faults and moves of
+// their own. The nemesis knows only the first region, but its loss and delay of packets reach this
+// one too.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "tests/simulation/workloads/stage.h"
@@ -22,6 +23,7 @@ class StandbySite {
 
  private:
   void FormCluster();
+  std::string DrawPartitions();
   bool Strike(Fault fault, Machine& machine);
 
   Stage& stage_;

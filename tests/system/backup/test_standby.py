@@ -7,6 +7,7 @@ import time
 
 import fixture
 from loomtools import case, certificates, forwarding, resp
+from loomtools.deployment import Deployment
 from loomtools.link import Link
 from loomtools.ports import free_ports
 from loomtools.server import Server
@@ -31,6 +32,11 @@ class Standby(fixture.Backups):
         self.catch_up(source, standby)
         return source, standby, relay
 
+    def cluster(self, partitions: int, view: str = "forwarding") -> Deployment:
+        fleet: Deployment = self.enterContext(fixture.running(
+            3, *LOGGED, "--cluster-view", view, "--partitions", str(partitions), *fixture.ELECTING))
+        return fleet
+
     def catch_up(self, source: Server, standby: Server) -> None:
         mark = str(time.monotonic_ns()).encode()
         source.call("SET", "mark", mark, timeout=60)
@@ -44,7 +50,13 @@ class Standby(fixture.Backups):
         return self.run_admin(node, "check").stdout.decode()
 
     def test_it_has_every_value_through_the_base_and_the_changes(self) -> None:
-        source, standby = self.single(*LOGGED), self.single(*LOGGED)
+        self.has_every_value(self.single(*LOGGED))
+
+    def test_several_partitions_have_every_value_too(self) -> None:
+        self.has_every_value(self.cluster(4).servers[0])
+
+    def has_every_value(self, standby: Server) -> None:
+        source = self.single(*LOGGED)
         with resp.Connection(source.port, timeout=fixture.WAIT_SECONDS) as client:
             write_all_types(client, "old")
             client.call("SET", "large", b"x" * (20 << 20))
@@ -57,11 +69,13 @@ class Standby(fixture.Backups):
                 ("RESTORE.PIECE", "pieces", 1, 4, 7, b"def"), ("RESTORE.FINISH", "pieces", 1, 7),
                 ("SPOP", "old:set"), ("RENAME", "old:tagged", "renamed"), ("MOVE", "old:zset", 1), ("SWAPDB", 1, 2),
                 ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "old:stream", ">"), ("CACHE.INVALIDATE", "new"),
-                ("SET", "uploaded", b"y" * (20 << 20))])
+                ("SET", "uploaded", b"y" * (20 << 20)), ("RENAME", "uploaded", "a"), ("RENAME", "large", "b"),
+                ("RENAME", "pieces", "c"), ("COPY", "long", "d"), ("LMOVE", "long", "e", "LEFT", "LEFT")])
         self.catch_up(source, standby)
+        self.assertEqual(relay.log().count(FETCHING), 1, relay.log())
         self.assertEqual(digests(standby), digests(source))
         self.refuses_writes(standby)
-        self.assertEqual(standby.info("replication")["standby_state"], "following")
+        self.until(lambda: standby.info("replication")["standby_state"] == "following", "INFO has the state")
 
     def test_it_expires_and_evicts_only_what_its_source_does(self) -> None:
         source = self.single(*LOGGED)
@@ -124,7 +138,7 @@ class Standby(fixture.Backups):
             victim = fleet.leader_of(ACCOUNTS[0])
             node, other = [each for each in fleet.servers if each is not victim]
             node.call("MSET", *(word for account in ACCOUNTS for word in (account, BALANCE)), timeout=60)
-            standby = self.single(*LOGGED)
+            standby = self.cluster(2).servers[0]
             self.follow(standby, f"{address_of(victim)},{address_of(node)}")
             self.catch_up(node, standby)
             transfers = Transfers(other.port)
@@ -132,6 +146,7 @@ class Standby(fixture.Backups):
             cleanup.callback(transfers.stop)
             for partitions in (5, 2, None):
                 self.succeeds(node, "partitions", partitions, "--yes") if partitions else victim.kill()
+                standby.call("CLUSTER", "PARTITIONS", 6 - (partitions or 3), timeout=60)
                 for _ in range(5):
                     transfers.wait_for_more()
                     self.assertEqual(sum(map(int, standby.call("MGET", *ACCOUNTS))), BALANCE * len(ACCOUNTS))
@@ -147,7 +162,7 @@ class Standby(fixture.Backups):
         with fixture.running(3, *LOGGED, "--partitions", "3", *fixture.ELECTING) as fleet:
             for account in ACCOUNTS:
                 fleet.leader_of(account).call("SET", account, BALANCE)
-            standby = self.single(*LOGGED)
+            standby = self.cluster(2).servers[0]
             self.follow(standby, address_of(fleet.servers[0]))
             self.until(lambda: standby.answers("DBSIZE") == len(ACCOUNTS), "the standby has the keys")
             with resp.Connection(fleet.leader_of(ACCOUNTS[0]).port, timeout=60) as client:
@@ -157,11 +172,11 @@ class Standby(fixture.Backups):
             self.until(lambda: set(standby.call("KEYS", "*")) == left, "the standby has the other keys")
 
     def test_a_switchover_and_its_way_back_lose_nothing_and_copy_nothing(self) -> None:
-        with fixture.running(3, *LOGGED, "--cluster-view", "one-redis", *fixture.ELECTING) as fleet:
+        with fixture.running(3, *LOGGED, "--cluster-view", "one-redis", "--partitions", "3",
+                             *fixture.ELECTING) as fleet:
             writer, other = self.single(*LOGGED), fleet.servers[0]
             relays = [self.follow(other, address_of(writer))]
             self.catch_up(writer, other)
-            self.fails("A standby has one partition", other, "partitions", 2, "--yes")
             relays.append(self.follow(writer, address_of(other)))
             for count in range(1, 4):
                 with resp.Connection(writer.port, timeout=60) as blocked:
@@ -231,25 +246,36 @@ class Standby(fixture.Backups):
         relay.await_log("the standby keeps its keys")
         self.assertEqual(last.call("KEYS", "*"), [b"mark"])
 
-    def test_an_old_source_of_several_partitions_saves_its_writes_before_it_merges(self) -> None:
-        with fixture.running(3, *LOGGED, "--cluster-view", "forwarding", "--partitions", "2",
+    def test_an_old_source_of_several_partitions_saves_its_writes_and_follows(self) -> None:
+        old, standby = self.cluster(2).servers[0], self.single(*LOGGED)
+        relay = self.follow(standby, address_of(old))
+        self.catch_up(old, standby)
+        relay.stop()
+        self.succeeds(standby, "promote", "--yes")
+        old.call("SET", "late", "write", timeout=60)
+        rejoin = ("rejoin", address_of(standby), "--output", self.file, "--yes")
+        self.succeeds(old, *rejoin)
+        self.fails("name a new file", old, *rejoin)
+        self.assertIn(b"late", self.file.read_bytes())
+        self.follow(old, address_of(standby))
+        self.catch_up(standby, old)
+        self.assertEqual(old.call("KEYS", "*"), [b"mark"])
+
+    def test_a_standby_in_the_cluster_view_splits_as_its_first_copy_arrives(self) -> None:
+        source = self.single(*LOGGED)
+        fixture.fill(source, 40_000, bytes(range(256)) * 2)
+        with fixture.running(3, *LOGGED, "--partition-size-max", "1mb", "--compression", "no",
                              *fixture.ELECTING) as fleet:
-            old, standby = fleet.servers[0], self.single(*LOGGED)
-            relay = self.follow(standby, address_of(old))
-            self.catch_up(old, standby)
-            relay.stop()
-            self.succeeds(standby, "promote", "--yes")
-            old.call("SET", "late", "write", timeout=60)
-            rejoin = ("rejoin", address_of(standby), "--output", self.file, "--yes")
-            self.fails("partitions 1", old, *rejoin)
-            self.succeeds(old, "partitions", 1, "--yes")
-            self.fails("name a new file", old, *rejoin)
-            self.assertIn(b"late", self.file.read_bytes())
-            self.file.unlink()
-            self.succeeds(old, *rejoin)
-            self.assertIn(b"late", self.file.read_bytes())
-            self.follow(old, address_of(standby))
-            self.catch_up(standby, old)
+            node = fleet.servers[0]
+            before = len(node.call("CLUSTER", "SLOTS"))
+            self.follow(node, address_of(source), "--no-settings").await_log("has the full copy")
+            self.until(lambda: len(node.call("CLUSTER", "SLOTS")) > before, "the standby has split")
+            source.call("RENAME", "key:1", "renamed")
+            self.until(lambda: fleet.leader_of("renamed").answers("EXISTS", "renamed") == 1, "the standby follows")
+            self.until(lambda: sum(each.answers("DBSIZE") or 0 for each in fleet.servers) == 40_000, "it has all keys")
+            self.succeeds(node, "switchover", address_of(source), "--yes")
+            for account in ACCOUNTS:
+                self.until(lambda key=account: fleet.leader_of(key).answers("SET", key, 1) == "OK", "it takes writes")
 
     def test_the_manuals_user_suffices_over_tls(self) -> None:
         port = free_ports(1)
@@ -276,8 +302,6 @@ class Standby(fixture.Backups):
         self.fails("no standby that follows that source", source, "switchover", address_of(standby), "--yes")
         self.assertRaisesRegex(resp.ReplyError, "promote it first", standby.call, "REPLICAOF", "127.0.0.1", source.port)
         self.assertRaisesRegex(resp.ReplyError, "malformed", standby.call, "STANDBY", "APPLY", "text")
-        with fixture.running(3, *LOGGED, "--partitions", "2", *fixture.ELECTING) as fleet:
-            self.fails("A standby has one partition", fleet.servers[0], "follow", address_of(source))
         self.catch_up(source, standby)
         relay.stop()
 

@@ -87,10 +87,11 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
   if (row->Has(kInternal)) StopFollowing(effect[1]);
   std::vector<std::string_view> keys;
   (void)ForEachKey(*row, effect, [&keys](std::string_view key) { keys.push_back(key); });
+  if (row->Has(kAllKeys)) keys.assign(changed_jointly_.begin(), changed_jointly_.end());
   if (row->verb() == Verb::kListMove && effect[1] == effect[2]) keys.resize(1);  // A rotation.
   if (effect_bytes_ > options_.effect_bytes_max) {
     for (const std::string_view key : keys) StopFollowing(key);
-  } else if (keys.size() != 1 || row->Has(kNamesDatabase)) {
+  } else if (keys.size() != 1 || row->Has(kNamesDatabase | kAllKeys)) {
     // The target counts an effect as a change of one key in one database, so it cannot apply this
     // one. The keys that the effect has only read need no new copy.
     for (const std::string_view key : keys) {

@@ -32,9 +32,7 @@ void SlotKeeper::Advance(bool may_walk) {
   if (!state().CanPropose() || awaits_commit_ || env_.partition.admission().disk_full()) return;
 
   const discovery::SlotMove* move = state().map().MoveOf(state().id());
-  // A move may have been planned just as the partition became a standby.
-  const bool leaves =
-      state().in_step() && move != nullptr && move->from == state().id() && !state().is_standby();
+  const bool leaves = state().in_step() && move != nullptr && move->from == state().id();
   if (sender_ && (!leaves || sender_->epoch() != move->epoch || sender_->failed())) DropSender();
   if (!state().in_step()) CatchUp();
   const SlotRecord& record = state().slot_record();

@@ -23,14 +23,16 @@ struct SlotChunk {
   std::vector<KeyChange> changes = {};
   std::vector<WatchToken> watches = {};  // With `is_last`: those that the target continues.
   std::vector<LogReader> readers = {};   // Likewise.
+  std::string standby = {};  // Likewise: the source's StandbyRecord, if it is a standby.
   static auto Fields(auto& self) {
     return std::tie(self.move, self.attempt, self.number, self.replaces, self.is_last, self.changes,
-                    self.watches, base::kMayEnd, self.readers);
+                    self.watches, base::kMayEnd, self.readers, base::kMayEnd, self.standby);
   }
   // Release 0.4.0 would refuse even an empty list of readers.
   std::string Encode() const {
     std::string bytes = base::EncodeFields(*this);
-    if (readers.empty()) bytes.resize(bytes.size() - sizeof(base::FixedWidth::Size));
+    if (standby.empty())
+      bytes.resize(bytes.size() - (readers.empty() ? 2 : 1) * sizeof(base::FixedWidth::Size));
     return bytes;
   }
 };

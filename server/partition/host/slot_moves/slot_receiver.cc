@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/field_codec.h"
+#include "server/partition/execution/ledger.h"
 #include "storage/disk/failpoint.h"
 #include "storage/keyspace/staged_value.h"
 
@@ -79,6 +80,17 @@ bool TakeFlushes(Partition& partition, SlotChunk& chunk, std::vector<ForeignTall
   return has_deleted;
 }
 
+// A target without slots has taken no part in the steps of a standby. None runs while the source is
+// locked.
+void AdoptStandbyRecord(Partition& partition, std::string_view record) {
+  PartitionState& state = partition.state();
+  if (!state.map().SlotsOf(state.id()).empty() ||
+      LedgerBytesOf(kStandbyKey, state.keyspace()) == record)
+    return;
+  Ledger(state, partition.entry()).Log(kStandbyKey, record);
+  state.ReadStandbyState();
+}
+
 ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreadable) {
   const discovery::SlotMove* move = partition.state().map().MoveOf(partition.id());
   if (move == nullptr || move->epoch != chunk.move || move->to != partition.id())
@@ -107,7 +119,10 @@ ChunkStatus Store(Partition& partition, SlotChunk chunk, OnUnreadable on_unreada
   if (!loaded) on_unreadable(loaded.error());
   // Even without changes, this ends the watches of an earlier last chunk on every replica.
   if (!loaded || !partition.slots().Log(edit)) record.arriving = 0;
-  if (chunk.is_last) partition.watches().Adopt(record.foreign_keys(), chunk.watches);
+  if (chunk.is_last) {
+    partition.watches().Adopt(record.foreign_keys(), chunk.watches);
+    AdoptStandbyRecord(partition, chunk.standby);
+  }
   LogReaders(partition.state(), partition.entry()).Adopt(chunk.readers);
   record.chunks = chunk.number;
   record.complete = chunk.is_last;

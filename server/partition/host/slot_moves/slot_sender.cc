@@ -6,9 +6,11 @@
 #include "base/field_codec.h"
 #include "base/random.h"
 #include "server/call/peer_commands.h"
+#include "server/call/staged_names.h"
 #include "server/partition/execution/ledger.h"
 #include "server/partition/execution/partition_call.h"
 #include "storage/disk/failpoint.h"
+#include "storage/keyspace/staged_value.h"
 
 namespace server {
 namespace {
@@ -21,6 +23,15 @@ constexpr uint32_t kLockMsMax = 2000;
 
 uint32_t LockTtlMs(uint64_t locks) {
   return std::min(kFirstLockMs << std::min<uint64_t>(locks - 1, 8), kLockMsMax);
+}
+
+// Staged values do not move. A client begins its own again, but a standby's source cannot.
+bool StagesForSource(Partition& partition, const discovery::KeySet& keys) {
+  if (!partition.state().is_standby()) return false;
+  return std::ranges::any_of(
+      storage::StagedValue::Names(partition.keyspace()), [&](std::string_view name) {
+        return commands::IsStagedBySource(name) && keys.ContainsKey(commands::KeyOfStaged(name));
+      });
 }
 
 }  // namespace
@@ -62,6 +73,10 @@ void SlotSender::Continue() {
     return Pause(uint64_t{4} * LockTtlMs(locks_));  // The clients get most of the time.
   }
   if (ticket_ == 0 && ShouldLock()) return Lock();
+  if (ticket_ != 0 && StagesForSource(env_.partition, leaving_)) {
+    ticket_ = 0;
+    return WaitFor("a large value of the standby's source is arriving");
+  }
   env_.partition.Seal();
   if (ticket_ != 0 && is_last_ && copier_.backlog() == 0) return Leave();
 
@@ -87,6 +102,8 @@ void SlotSender::Continue() {
   if (is_last_) {
     chunk.watches = env_.partition.watches().ListUnchanged(leaving_);
     chunk.readers = ReadersOf(env_.partition.keyspace());
+    if (env_.partition.state().is_standby())
+      chunk.standby = LedgerBytesOf(kStandbyKey, env_.partition.keyspace());
   }
   unsent_ = std::make_shared<const PartitionCall>(PeerCallOf(commands::kSlotChunk, chunk.Encode()));
   SendChunk();
@@ -193,7 +210,8 @@ void SlotSender::Lock() {
   is_last_ = false;
   SubmitStep({.id = {attempt_, locks_},
               .lock_ttl_ms = LockTtlMs(locks_),
-              .lock = {.claim = {.all = true, .writes = true}}},
+              .lock = {.claim = {.all = true, .writes = true}},
+              .replays = env_.partition.state().is_standby()},
              Await([this](const Outcome& outcome) {
                ticket_ = DecodeStepReply(outcome).ticket;
                if (ticket_ == 0) Pause(kRepeatChunkMs);

@@ -1,0 +1,140 @@
+#include "server/transaction/standby/step_parts.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <ranges>
+#include <span>
+#include <unordered_set>
+#include <utility>
+
+#include "resp/split_args.h"
+#include "server/call/errors.h"
+#include "server/call/key_positions.h"
+#include "server/call/staged_names.h"
+#include "server/partition/execution/effect_batch.h"
+#include "server/transaction/coordinator/key_split.h"
+
+namespace server {
+namespace {
+
+struct PlacedEffect {
+  static constexpr uint32_t kEach = UINT32_MAX;  // It names no key.
+  static constexpr uint32_t kSeveral = UINT32_MAX - 1;
+
+  const Command* row;
+  StoredCommand command;
+  uint32_t partition;
+};
+
+// A command that may block logs its result instead, like one that draws a lease.
+bool IsEffect(const Command* row, std::span<const std::string_view> args) {
+  return row != nullptr && row->handler != nullptr && row->Has(kWrite) && !row->Has(kBlocking) &&
+         (!row->Has(kInternal) || row->Has(kOwnEffect)) && ArityFits(*row, args.size());
+}
+
+uint32_t PlaceOf(const Command& row, std::span<const std::string_view> args,
+                 const discovery::PartitionMap& map) {
+  if (map.partitions() == 1) return 0;
+  if (row.verb() == Verb::kStage) return map.OwnerOf(commands::KeyOfStaged(args[1]));
+  if (row.Has(kKeyPatterns) && UsesUnnamedKeys(row, args)) return PlacedEffect::kSeveral;
+  uint32_t place = PlacedEffect::kEach;
+  (void)ForEachKey(row, args, [&](std::string_view key) {
+    const uint32_t owner = map.OwnerOf(key);
+    place = place == PlacedEffect::kEach || place == owner ? owner : PlacedEffect::kSeveral;
+  });
+  return place;
+}
+
+std::expected<std::vector<PlacedEffect>, std::string> PlaceEffects(
+    std::string_view effects, const discovery::PartitionMap& map) {
+  std::vector<PlacedEffect> placed;
+  if (effects.empty()) return placed;
+  EffectBatchReader reader(effects);
+  resp::Parser::Command effect;
+  for (int database = 0; reader.Next(database, effect);) {
+    const std::span<const std::string_view> args = effect.args;
+    const Command* row = args.empty() ? nullptr : CommandOf(args);
+    if (database >= storage::kDatabases || !IsEffect(row, args)) {
+      std::string error = "ERR This release cannot apply ";
+      resp::AppendQuoted(args.empty() ? "" : args[0].substr(0, 64), error);
+      return std::unexpected(error);
+    }
+    const uint32_t place = PlaceOf(*row, args, map);
+    if (place != PlacedEffect::kSeveral || !row->Has(kEachKey)) {
+      placed.push_back({row, {database, {args.begin(), args.end()}}, place});
+      continue;
+    }
+    for (const KeyPart& part : SplitKeys(*row, args, map))
+      placed.push_back({row, {database, {part.args.begin(), part.args.end()}}, part.partition});
+  }
+  if (!reader.valid()) return std::unexpected(std::string(commands::kMalformedRequest));
+  return placed;
+}
+
+// The keys that the later effects of a workspace use. A name stands for each database.
+class NeededKeys {
+ public:
+  void Add(const PlacedEffect& effect) {
+    const std::vector<std::string_view> args = effect.command.views();
+    has_all_ = has_all_ || UsesUnnamedKeys(*effect.row, args);
+    (void)ForEachKey(*effect.row, args, [this](std::string_view key) { keys_.emplace(key); });
+  }
+
+  bool DependOn(const PlacedEffect& effect) const {
+    if (keys_.empty()) return false;
+    bool depend = effect.row->Has(kAllKeys);
+    (void)ForEachKey(*effect.row, effect.command.views(), [&](std::string_view key) {
+      depend = depend || has_all_ || keys_.contains(std::string(key));
+    });
+    return depend;
+  }
+
+ private:
+  std::unordered_set<std::string> keys_;
+  bool has_all_ = false;
+};
+
+void Reverse(StepPart& part) {
+  std::ranges::reverse(part.replayed.steps);
+  for (std::vector<StoredCommand>& each : part.direct | std::views::values)
+    std::ranges::reverse(each);
+}
+
+}  // namespace
+
+// It goes from the last effect to the first. A direct effect shares no key with a later replayed
+// one, so it may follow them all.
+std::expected<StepParts, std::string> DivideStep(std::string_view effects,
+                                                 const discovery::PartitionMap& map) {
+  auto placed = PlaceEffects(effects, map);
+  if (!placed) return std::unexpected(std::move(placed.error()));
+  StepParts step{.parts = std::vector<StepPart>(1)};
+  NeededKeys needed;
+  for (PlacedEffect& effect : *placed | std::views::reverse) {
+    step.uses_all_keys = step.uses_all_keys || effect.row->Has(kAllKeys);
+    bool is_needed = needed.DependOn(effect);
+    if (is_needed && (effect.row->Has(kAllKeys) || effect.row->verb() == Verb::kStoreStaged)) {
+      step.parts.emplace_back();
+      needed = {};
+      is_needed = false;
+    }
+    StepPart& part = step.parts.back();
+    if (is_needed || effect.partition == PlacedEffect::kSeveral) {
+      needed.Add(effect);
+      PartitionCall call = CallOf(*effect.row, effect.command.views(), effect.command.database, 2);
+      part.replayed.transaction = true;
+      part.replayed.steps.push_back(std::move(call.steps.front()));
+    } else if (effect.partition == PlacedEffect::kEach) {
+      for (uint32_t each = 0; each < map.partitions(); ++each)
+        part.direct[each].push_back(effect.command);
+    } else {
+      part.direct[effect.partition].push_back(std::move(effect.command));
+    }
+  }
+  std::ranges::reverse(step.parts);
+  std::ranges::for_each(step.parts, Reverse);
+  return step;
+}
+
+}  // namespace server
