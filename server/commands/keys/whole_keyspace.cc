@@ -1,5 +1,6 @@
 #include "server/commands/keys/whole_keyspace.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -106,17 +107,24 @@ void FlushAll(Call& call) {
 
 void ApplyPartialFlush(Call& call) {
   constexpr size_t kKeysAtOnce = 1000;
-  const std::optional<discovery::KeySet> keys = discovery::KeySet::Parse(call.args[1]);
-  const std::optional<int64_t> only = ParseInteger(call.args.back());
-  if (!keys || (call.args.size() > 2 && !only)) return call.reply.Error(kSyntaxError);
+  std::vector<discovery::KeySet> sets;
+  for (size_t i = 1; i < call.args.size(); i = std::max<size_t>(i + 1, 3)) {
+    std::optional<discovery::KeySet> set = discovery::KeySet::Parse(call.args[i]);
+    if (!set) return call.reply.Error(kSyntaxError);
+    sets.push_back(std::move(*set));
+  }
+  const auto is_flushed = [&](std::string_view key) {
+    return !call.keyspace().IsForeign(key) &&
+           std::ranges::all_of(sets, [key](const auto& set) { return set.ContainsKey(key); });
+  };
+  const std::string_view only = call.args.size() > 2 ? call.args[2] : "*";
   for (const int index : std::vector<int>(std::from_range, call.keyspace().databases_in_use())) {
-    if (call.args.size() > 2 && index != *only) continue;
+    if (only != "*" && ParseInteger(only) != index) continue;
     uint64_t cursor = 0;
     do {
       std::vector<std::string> names;
       cursor = call.db(index).Scan(cursor, kKeysAtOnce, [&](const storage::ItemHead& item) {
-        if (keys->ContainsKey(item.key()) && !call.keyspace().IsForeign(item.key()))
-          names.emplace_back(item.key());
+        if (is_flushed(item.key())) names.emplace_back(item.key());
       });
       for (const std::string& name : names) call.db(index).Delete(call.Hash(name));
     } while (cursor != 0);

@@ -15,8 +15,8 @@ void Scan(Call& call);
 void RandomKey(Call& call);
 void FlushDb(Call& call);
 void FlushAll(Call& call);
-// keys.flush set [database]: the effect of a flush in another cluster, whose partition had only the
-// keys of that KeySet.
+// keys.flush set [database|* [set...]]: the effect of a flush in another cluster, whose partition
+// had only the keys of a KeySet. Each standby that passes it on adds the set of its own partition.
 void ApplyPartialFlush(Call& call);
 
 // clang-format off

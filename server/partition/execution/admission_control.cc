@@ -32,12 +32,12 @@ bool IsCurrent(const PartitionState& state, uint64_t monotonic_ms) {
          state.leader() != raft::kNobody;
 }
 
-// An incomplete standby runs the steps that load a base or move slots, and the count of keys for
-// INFO. A step may be about to complete it, so the others wait for that lock, and are asked again.
+// An incomplete standby runs the steps that load a base or move slots, and counts its keys for
+// INFO.
 bool AwaitsKeys(const Command& command, const PartitionState& state) {
-  return IsIncomplete(state.standby_state()) && !state.locked().CoversAll() &&
-         &command != &commands::kTransactionReplay && &command != &commands::kTransactionWrite &&
-         &command != &commands::kSlotChunk && &command != &commands::kDatabasesInfo;
+  return IsIncomplete(state.standby_state()) && &command != &commands::kTransactionReplay &&
+         &command != &commands::kTransactionWrite && &command != &commands::kSlotChunk &&
+         &command != &commands::kDatabasesInfo;
 }
 
 }  // namespace

@@ -53,7 +53,6 @@ class PartitionState {
   const storage::Keyspace& keyspace() const { return *keyspace_; }
   // The keys that transactions have locked. Empty unless this replica serves.
   Claims& locked() { return locked_; }
-  const Claims& locked() const { return locked_; }
   KeyCounts& key_counts() { return key_counts_; }
   uint64_t& random_state() { return random_state_; }
   const storage::Thresholds& thresholds() const { return thresholds_; }

@@ -148,6 +148,7 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
     case Admission::kNoLeader:
       return command.answer(Outcome::Of(Outcome::Status::kNoLeader));
     case Admission::kLoading:
+      if (!has_waited && DelayForStandbyStep(command)) return;
       return command.answer(Outcome::Of(Outcome::Status::kRefused, kLoadingError));
     default:
       return command.answer(RefusalOutcome(admission));
@@ -177,6 +178,17 @@ void DeferredCommands::Run(Deferred command, bool has_waited) {
   }
   running_ = is_nested;
   if (!is_nested) ServeBlocked();
+}
+
+// The step that holds an incomplete standby's lock may be about to complete it.
+bool DeferredCommands::DelayForStandbyStep(Deferred& command) {
+  const PartitionState& state = partition_.state();
+  if (!IsIncomplete(state.standby_state()) || !partition_.locked().CoversAll()) return false;
+  if (!commands::IsTransactionStep(*command.command))
+    return lock_queue_.Delay(command, state.slow_ms());
+  const std::optional<StepRequest> step = StepRequestOf(*command.call);
+  return step && step->kind == StepRequest::Kind::kLock &&
+         lock_queue_.Delay(command, *step, state.slow_ms());
 }
 
 void DeferredCommands::RunAtOnce(Deferred command, bool has_waited, bool is_nested) {
@@ -257,14 +269,17 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
   const bool locks = kind == Kind::kLock || kind == Kind::kLockAndPrepare;
   if (locks && command.caller.slot_epoch != slot_epoch())
     return command.answer(Outcome::Misrouted());
-  const bool may_wait = kind == Kind::kLock && !has_waited;
+  const LockHolder* holder = participant_.locks().Find(request->id);
+  const bool has_all_locks = kind == Kind::kLock && holder != nullptr && holder->is_pinned;
+  const bool may_wait = kind == Kind::kLock && !has_waited && !has_all_locks;
   if (may_wait && lock_queue_.Delay(command, *request, partition_.state().slow_ms())) return;
   // This step fails instead of waiting. The transaction may be prepared on other partitions, where
   // its locks cannot be revoked, so a wait could end in a deadlock.
   if (kind == Kind::kLockAndPrepare && !lock_queue_.IsFreeFor(*request))
     return command.answer(Outcome::Replied(EncodeStepReply({StepReply::Status::kAborted})));
   const bool runs_work = kind == Kind::kRead || kind == Kind::kCommit || kind == Kind::kFinish;
-  if (runs_work && !has_waited && lock_queue_.DelayForValues(command, partition_.state().slow_ms()))
+  if ((runs_work || has_all_locks) && !has_waited &&
+      lock_queue_.DelayForValues(command, partition_.state().slow_ms()))
     return;
   std::optional<storage::Compressor::Pause> pause;
   if (kind == Kind::kLock) {

@@ -82,6 +82,7 @@ class DeferredCommands {
   }
   Admission Admit(const Deferred& command);
   void Run(Deferred command, bool has_waited = false);
+  bool DelayForStandbyStep(Deferred& command);
   void RunAtOnce(Deferred command, bool has_waited, bool is_nested);
   void AwaitRoom(Deferred command, size_t bytes, bool has_waited);
   void RunStep(Deferred command, bool has_waited);

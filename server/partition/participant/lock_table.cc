@@ -57,16 +57,17 @@ bool LockTable::MakeWayFor(const Claim& claim, const Rank& rank, const Transacti
     if (holder.id == id) return false;
     wounded.insert(holder.id);
     // An earlier attempt of the same transaction is over, even if its abort was lost.
-    return holder.decider || std::tie(holder.rank, id) < std::tie(rank, holder.id);
+    return holder.decider || holder.is_pinned ||
+           std::tie(holder.rank, id) < std::tie(rank, holder.id);
   });
   if (must_wait) return false;
   for (const TransactionId& each : wounded) Release(each);
   return true;
 }
 
-bool LockTable::HasPreparedUpTo(const Rank& rank) const {
+bool LockTable::HasIrrevocableUpTo(const Rank& rank) const {
   return std::ranges::any_of(holders_, [&rank](const auto& entry) {
-    return entry.second.decider && entry.second.rank <= rank;
+    return (entry.second.decider || entry.second.is_pinned) && entry.second.rank <= rank;
   });
 }
 

@@ -48,7 +48,10 @@ struct LockHolder {
   std::vector<WatchToken> watches = {};
   Caller caller = {};
   WriteKind write_kind = kUnknownWrite;
-  bool replays = false;     // See StepRequest.
+  bool replays = false;  // See StepRequest.
+  // Its work runs before its commit. It has locked all keys of all partitions, so it waits for no
+  // further lock, and is not revoked either.
+  bool is_pinned = false;
   Work work = {};           // Once it is prepared: a copy of what the ledger holds.
   uint64_t last_piece = 0;  // See StagedPiece::number.
   std::map<std::pair<int, std::string>, ValueInTransit> in_transit = {};
@@ -72,7 +75,7 @@ class LockTable {
   // releases them and returns true. So nothing ever waits for a younger transaction that may itself
   // wait, and there is no deadlock.
   bool MakeWayFor(const Claim& claim, const Rank& rank, const TransactionId& id);
-  bool HasPreparedUpTo(const Rank& rank) const;
+  bool HasIrrevocableUpTo(const Rank& rank) const;
 
   std::map<TransactionId, LockHolder>& holders() { return holders_; }
   const std::map<TransactionId, LockHolder>& holders() const { return holders_; }

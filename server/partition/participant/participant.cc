@@ -190,6 +190,7 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
   if (request.replays && IsStandbyWork(request.work)) {
     const std::string_view error = RefusalOfStandbyWork(partition_, request.work);
     if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
+    holder->is_pinned = true;
     RunStandbyWork(partition_, request.work);  // If it fails, the last work finds another record.
   }
   return ReadLocked(partition_, *holder, wanted, std::move(reply));

@@ -54,14 +54,15 @@ void TrialRunner::Operate(const Operation& operation) {
   left_key_ = false;
   PartitionState& state = partition_.state();
   KeyCounts counts;
-  const Call::Environment environment{.applying = holder_.replays,
-                                      .log = holder_.replays ? nullptr : this,
-                                      .gate = this,
-                                      .random = &state.random_state(),
-                                      .counts = &counts,
-                                      .thresholds = &state.thresholds(),
-                                      .databases = state.options().databases,
-                                      .memory = state.options().memory};
+  const Call::Environment environment{
+      .applying = holder_.replays,
+      .log = holder_.replays ? nullptr : this,
+      .gate = this,
+      .random = &state.random_state(),
+      .counts = &counts,
+      .thresholds = &state.thresholds(),
+      .databases = holder_.replays ? storage::kDatabases : state.options().databases,
+      .memory = state.options().memory};
   const Command& command = *operation.command.row();
   const std::vector<std::string_view> args = operation.command.views();
   args_ = args;
@@ -77,6 +78,7 @@ void TrialRunner::Operate(const Operation& operation) {
   reply.BeginReply(environment.memory);
   command.handler(call);
   if (holder_.replays && command.Has(kWrite)) LogAsIs(trial_->of.database);
+  if (holder_.replays && result_.reply.empty()) reply.Ok();  // Internal effects have no reply.
   lacks_memory_ = lacks_memory_ || reply.overflowed();
   args_ = {};
   result_.hits = static_cast<uint32_t>(counts.hits);

@@ -48,8 +48,7 @@ class Plan {
 
   // Whether it may take many rounds of locks, and work as large as kExtendedBytesMax.
   virtual bool is_unbounded() const { return false; }
-  // Whether it applies the effects of a standby's source; see StepRequest::replays. It then wins
-  // each conflict, because work that has run at once cannot be repeated.
+  // Whether it applies the effects of a standby's source; see StepRequest::replays.
   virtual bool replays() const { return false; }
   // For the reserve of a store. `call` is the transaction's, and may only stand for the real work.
   virtual WriteKind FindWriteKind(const PartitionCall& call) const { return KindOf(call); }
@@ -65,6 +64,8 @@ class Plan {
   virtual bool may_regroup() const { return false; }
   // Asked just before the commit. If it returns true, the transaction fails instead.
   virtual bool HasLostClient() { return false; }
+  // An attempt was refused. Returns true if the next one will need less at once.
+  virtual bool Shrink() { return false; }
   // The transaction ends without having run, perhaps because of these partitions.
   virtual void OnFailed(std::span<const uint32_t> /*partitions*/) {}
   // An attempt will never commit. Another may follow, perhaps after a wait.

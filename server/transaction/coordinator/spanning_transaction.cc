@@ -36,7 +36,7 @@ SpanningTransaction::SpanningTransaction(TransactionContext& context, SpanningCa
       client_(std::move(call)),
       plan_(std::move(plan)),
       map_version_(map_version),
-      rank_{plan_->replays() ? 0 : context.env.time.wall_ms, context.NextId()},
+      rank_{context.env.time.wall_ms, context.NextId()},
       began_slow_ms_(slow_ms()),
       lifetime_(client_.call->bytes(), context.usual_ms) {
   if (context.env.names_write_kinds && context.env.names_write_kinds())
@@ -481,11 +481,12 @@ void SpanningTransaction::Retry() {
 
 void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partitions) {
   Abort();
-  if (const size_t wanted = resp::WantedMemoryOf(outcome.reply);
-      wanted != 0 && now_ms() < cost_.began_ms + kRoomWaitMs) {
+  const size_t wanted = resp::WantedMemoryOf(outcome.reply);
+  const bool shrinks = outcome.status == Outcome::Status::kRefused && plan_->Shrink();
+  if (shrinks || (wanted != 0 && now_ms() < cost_.began_ms + kRoomWaitMs)) {
     commit_.clear();
     shares_.clear();
-    return context_.sender.AfterRoom(wanted, cost_.began_ms + kRoomWaitMs,
+    return context_.sender.AfterRoom(shrinks ? 0 : wanted, cost_.began_ms + kRoomWaitMs,
                                      [self = shared_from_this()] {
                                        self->began_slow_ms_ = self->slow_ms();
                                        self->Attempt();

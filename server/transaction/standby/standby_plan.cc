@@ -33,10 +33,10 @@ std::expected<std::optional<StandbyRecord>, std::string> NextRecord(const Standb
     case StandbyStep::Kind::kApply:
       if (!IsStandby(record.state) || record.serial != step.after) return std::nullopt;
       return step.record;
-    case StandbyStep::Kind::kDemote:  // Some partitions of a standby may have lost their record.
+    case StandbyStep::Kind::kDemote:
+      if (IsStandby(record.state)) return std::nullopt;
       if (!now.obstacle.empty()) return std::unexpected(now.obstacle);
-      return IsStandby(record.state) ? record
-                                     : StandbyRecord{StandbyState::kHeld, step.record.serial};
+      return StandbyRecord{StandbyState::kHeld, step.record.serial};
     case StandbyStep::Kind::kPromote:
       if (!IsStandby(record.state)) return std::nullopt;
       if (record.state == StandbyState::kLoading)
@@ -58,9 +58,9 @@ class StandbyPlan final : public Plan {
   ByPartition<LockRequest> Begin() override {
     workspace_.reset();
     serials_.clear();
-    part_index_ = 0;
+    part_index_ = result_bytes_ = 0;
     error_.clear();
-    auto divided = DivideStep(step_.effects, env_.map);
+    auto divided = DivideStep(step_.effects, env_.map, replayed_max_);
     if (!divided) error_ = divided.error();
     divided_ = std::move(divided).value_or({});
     ByPartition<LockRequest> locks;
@@ -84,6 +84,19 @@ class StandbyPlan final : public Plan {
       if (lock.staged) lock.staged->number = ++pieces_;
     }
     return next.error.empty() && next.locks.empty() ? EndPart(std::move(next.work)) : next;
+  }
+
+  // The values of a few short effects may exceed a workspace.
+  bool Shrink() override {
+    constexpr size_t kDivisor = 8;
+    if (part_index_ != 0 && divided_.parts.size() != 1) return false;  // Some work has run.
+    if (!workspace_ && result_bytes_ <= step_.effects.size()) return false;
+    size_t longest = 0;
+    for (const StepPart& part : divided_.parts)
+      longest = std::max(longest, part.replayed.steps.size());
+    if (longest <= 1) return false;
+    replayed_max_ = std::max<size_t>(longest / kDivisor, 1);
+    return true;
   }
 
   void OnAborted() override {
@@ -146,8 +159,17 @@ class StandbyPlan final : public Plan {
     whole.record = before_ = CombinedRecord(records);
     const auto next = NextRecord(step_, whole);
     if (!next) return {.error = error_ = next.error()};
+    // A partition that differs must not go on as if nothing had happened.
+    if (!*next && before_.serial != serials_[0]) return {.work = WorkFor(before_)};
     if (!*next || step_.kind != StandbyStep::Kind::kApply) return {.work = WorkFor(*next)};
-    return BeginPart();
+    // Work that changes nothing pins the locks, before any that does.
+    return divided_.parts.size() == 1 ? BeginPart() : AtOnce(WorkFor(std::nullopt));
+  }
+
+  static Next AtOnce(ByPartition<Work> work) {
+    Next next{.work = std::move(work)};
+    for (const uint32_t partition : next.work | std::views::keys) next.locks[partition];
+    return next;
   }
 
   Next BeginPart() {
@@ -167,14 +189,14 @@ class StandbyPlan final : public Plan {
     const bool is_last = ++part_index_ == divided_.parts.size();
     StandbyRecord record = is_last ? step_.record : Damaged(step_.record);
     if (!is_last) record.serial = base::MixBits(record.serial + part_index_);
-    Next next{.work = WorkFor(record, empties)};
+    ByPartition<Work> shares = WorkFor(record, empties);
     std::ranges::fill(serials_, record.serial);
-    for (auto& [partition, work] : next.work) {
+    for (auto& [partition, work] : shares) {
+      result_bytes_ += results[partition].bytes();
       work.effects = std::move(results[partition].effects);
       work.effects.append_range(part.direct[partition] | std::views::as_rvalue);
-      if (!is_last) next.locks[partition];
     }
-    return next;
+    return is_last ? Next{.work = std::move(shares)} : AtOnce(std::move(shares));
   }
 
   // Even a read logs an entry in each partition, so that no deposed leader can answer it.
@@ -192,11 +214,13 @@ class StandbyPlan final : public Plan {
   const StandbyStep step_;
   const CoordinatorEnvironment& env_;
   uint64_t pieces_ = 0;
+  size_t replayed_max_ = SIZE_MAX;
   // The current attempt.
   StepParts divided_;
   std::vector<uint64_t> serials_;  // By partition, once they are locked.
   StandbyRecord before_;
   size_t part_index_ = 0;
+  size_t result_bytes_ = 0;  // Of its workspaces.
   CallSequence sequence_;
   std::unique_ptr<Plan> workspace_;  // For that part.
   std::string error_;

@@ -18,13 +18,17 @@
 namespace server {
 namespace {
 
-struct PlacedEffect {
-  static constexpr uint32_t kEach = UINT32_MAX;  // It names no key.
-  static constexpr uint32_t kSeveral = UINT32_MAX - 1;
+struct Owners {
+  enum class Count : uint8_t { kNone, kOne, kSeveral };  // An effect without keys goes to all.
 
+  Count count = Count::kNone;
+  uint32_t only = 0;
+};
+
+struct SourceEffect {
   const Command* row;
   StoredCommand command;
-  uint32_t partition;
+  Owners owners;
 };
 
 // A command that may block logs its result instead, like one that draws a lease.
@@ -33,23 +37,25 @@ bool IsEffect(const Command* row, std::span<const std::string_view> args) {
          (!row->Has(kInternal) || row->Has(kOwnEffect)) && ArityFits(*row, args.size());
 }
 
-uint32_t PlaceOf(const Command& row, std::span<const std::string_view> args,
-                 const discovery::PartitionMap& map) {
-  if (map.partitions() == 1) return 0;
-  if (row.verb() == Verb::kStage) return map.OwnerOf(commands::KeyOfStaged(args[1]));
-  if (row.Has(kKeyPatterns) && UsesUnnamedKeys(row, args)) return PlacedEffect::kSeveral;
-  uint32_t place = PlacedEffect::kEach;
+Owners OwnersOf(const Command& row, std::span<const std::string_view> args,
+                const discovery::PartitionMap& map) {
+  using enum Owners::Count;
+  if (map.partitions() == 1) return {kOne, 0};
+  if (row.verb() == Verb::kStage) return {kOne, map.OwnerOf(commands::KeyOfStaged(args[1]))};
+  if (row.Has(kKeyPatterns) && UsesUnnamedKeys(row, args)) return {kSeveral};
+  Owners owners;
   (void)ForEachKey(row, args, [&](std::string_view key) {
     const uint32_t owner = map.OwnerOf(key);
-    place = place == PlacedEffect::kEach || place == owner ? owner : PlacedEffect::kSeveral;
+    if (owners.count == kNone) owners = {kOne, owner};
+    if (owners.only != owner) owners.count = kSeveral;
   });
-  return place;
+  return owners;
 }
 
-std::expected<std::vector<PlacedEffect>, std::string> PlaceEffects(
+std::expected<std::vector<SourceEffect>, std::string> ReadEffects(
     std::string_view effects, const discovery::PartitionMap& map) {
-  std::vector<PlacedEffect> placed;
-  if (effects.empty()) return placed;
+  std::vector<SourceEffect> listed;
+  if (effects.empty()) return listed;
   EffectBatchReader reader(effects);
   resp::Parser::Command effect;
   for (int database = 0; reader.Next(database, effect);) {
@@ -60,28 +66,30 @@ std::expected<std::vector<PlacedEffect>, std::string> PlaceEffects(
       resp::AppendQuoted(args.empty() ? "" : args[0].substr(0, 64), error);
       return std::unexpected(error);
     }
-    const uint32_t place = PlaceOf(*row, args, map);
-    if (place != PlacedEffect::kSeveral || !row->Has(kEachKey)) {
-      placed.push_back({row, {database, {args.begin(), args.end()}}, place});
+    const Owners owners = OwnersOf(*row, args, map);
+    if (owners.count != Owners::Count::kSeveral || !row->Has(kEachKey)) {
+      listed.push_back({row, {database, {args.begin(), args.end()}}, owners});
       continue;
     }
     for (const KeyPart& part : SplitKeys(*row, args, map))
-      placed.push_back({row, {database, {part.args.begin(), part.args.end()}}, part.partition});
+      listed.push_back({row,
+                        {database, {part.args.begin(), part.args.end()}},
+                        {Owners::Count::kOne, part.partition}});
   }
   if (!reader.valid()) return std::unexpected(std::string(commands::kMalformedRequest));
-  return placed;
+  return listed;
 }
 
 // The keys that the later effects of a workspace use. A name stands for each database.
 class NeededKeys {
  public:
-  void Add(const PlacedEffect& effect) {
+  void Add(const SourceEffect& effect) {
     const std::vector<std::string_view> args = effect.command.views();
     has_all_ = has_all_ || UsesUnnamedKeys(*effect.row, args);
     (void)ForEachKey(*effect.row, args, [this](std::string_view key) { keys_.emplace(key); });
   }
 
-  bool DependOn(const PlacedEffect& effect) const {
+  bool DependOn(const SourceEffect& effect) const {
     if (keys_.empty()) return false;
     bool depend = effect.row->Has(kAllKeys);
     (void)ForEachKey(*effect.row, effect.command.views(), [&](std::string_view key) {
@@ -106,30 +114,34 @@ void Reverse(StepPart& part) {
 // It goes from the last effect to the first. A direct effect shares no key with a later replayed
 // one, so it may follow them all.
 std::expected<StepParts, std::string> DivideStep(std::string_view effects,
-                                                 const discovery::PartitionMap& map) {
-  auto placed = PlaceEffects(effects, map);
-  if (!placed) return std::unexpected(std::move(placed.error()));
+                                                 const discovery::PartitionMap& map,
+                                                 size_t replayed_max) {
+  auto listed = ReadEffects(effects, map);
+  if (!listed) return std::unexpected(std::move(listed.error()));
   StepParts step{.parts = std::vector<StepPart>(1)};
   NeededKeys needed;
-  for (PlacedEffect& effect : *placed | std::views::reverse) {
+  for (SourceEffect& effect : *listed | std::views::reverse) {
     step.uses_all_keys = step.uses_all_keys || effect.row->Has(kAllKeys);
     bool is_needed = needed.DependOn(effect);
-    if (is_needed && (effect.row->Has(kAllKeys) || effect.row->verb() == Verb::kStoreStaged)) {
+    const bool spans = effect.owners.count == Owners::Count::kSeveral;
+    const bool fits = step.parts.back().replayed.steps.size() < replayed_max &&
+                      !effect.row->Has(kAllKeys) && effect.row->verb() != Verb::kStoreStaged;
+    if ((is_needed || spans) && !fits) {
       step.parts.emplace_back();
       needed = {};
       is_needed = false;
     }
     StepPart& part = step.parts.back();
-    if (is_needed || effect.partition == PlacedEffect::kSeveral) {
+    if (is_needed || spans) {
       needed.Add(effect);
       PartitionCall call = CallOf(*effect.row, effect.command.views(), effect.command.database, 2);
       part.replayed.transaction = true;
       part.replayed.steps.push_back(std::move(call.steps.front()));
-    } else if (effect.partition == PlacedEffect::kEach) {
+    } else if (effect.owners.count == Owners::Count::kNone) {
       for (uint32_t each = 0; each < map.partitions(); ++each)
         part.direct[each].push_back(effect.command);
     } else {
-      part.direct[effect.partition].push_back(std::move(effect.command));
+      part.direct[effect.owners.only].push_back(std::move(effect.command));
     }
   }
   std::ranges::reverse(step.parts);

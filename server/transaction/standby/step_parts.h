@@ -26,8 +26,10 @@ struct StepParts {
   bool uses_all_keys = false;
 };
 
-// `effects` is as in StandbyStep. An error is for the client.
+// `effects` is as in StandbyStep. A part also ends after `replayed_max`. An error is for the
+// client.
 std::expected<StepParts, std::string> DivideStep(std::string_view effects,
-                                                 const discovery::PartitionMap& map);
+                                                 const discovery::PartitionMap& map,
+                                                 size_t replayed_max);
 
 }  // namespace server

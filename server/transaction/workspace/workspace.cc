@@ -50,7 +50,7 @@ Workspace::Workspace(const CallSequence& sequence, const CoordinatorEnvironment&
                    .counts = &counts_,
                    .runner = sequence.replays ? nullptr : this,
                    .thresholds = &env.workspace.thresholds,
-                   .databases = env.workspace.databases,
+                   .databases = sequence.replays ? storage::kDatabases : env.workspace.databases,
                    .memory = memory.get()},
       keys_(fetched.copies(), env.workspace, sequence.replays ? 0 : conditions.now_ms, *this),
       scan_(keys_, fetched.copies(), env.map, conditions.now_ms),

@@ -8,10 +8,12 @@ ROUNDS sets the length of the run.
 import contextlib
 import os
 import pathlib
+import signal
 import subprocess
 import sys
+import unittest.mock
 
-from loomtools import case, dataset, resp
+from loomtools import case, dataset, resp, tiering
 from loomtools.deployment import ELECTING
 from loomtools.seeds import choose_seed
 from loomtools.server import Server
@@ -31,10 +33,18 @@ def keys_of(node: Server) -> dataset.Dataset:
 
 
 class Standby(case.Case):
-    def test_it_equals_its_source(self) -> None:
+    def test_with_values_in_memory(self) -> None:
+        self.compare([])
+
+    def test_with_values_that_are_compressed_and_on_disk(self) -> None:
+        self.compare(["COMPRESSION", "TIERING"])
+
+    def compare(self, features: list[str]) -> None:
         seed = choose_seed()
         print(f"SEED={seed}", flush=True)
         source = self.deploy(*SETTINGS).servers[0]
+        self.enterContext(unittest.mock.patch.dict(os.environ))
+        tiering.force_everywhere(features)
         standby = self.deploy(*SETTINGS, *ELECTING, view="one-redis", partitions=4, until="healed").servers[0]
         log = pathlib.Path(source.directory, "follow.log")
         relay = self.enterContext(subprocess.Popen(
@@ -46,9 +56,12 @@ class Standby(case.Case):
             traffic = Traffic(source.port, read_commands(client), None, master_is_ours=True)
         for number in range(ROUNDS + 1):
             traffic.seed(f"{seed}/{number}")
+            if number % 2 == 1:  # The round becomes one step.
+                relay.send_signal(signal.SIGSTOP)
             for _ in range(3 if number > 0 else 0):
                 traffic.run()
             source.call("SET", "round", number)
+            relay.send_signal(signal.SIGCONT)
             self.eventually(lambda: standby.answers("GET", "round"), b"%d" % number)
             # Keys may expire between the two reads.
             found = poll(lambda: dataset.differences(keys_of(source), keys_of(standby)), lambda each: not each, 5)

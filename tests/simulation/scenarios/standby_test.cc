@@ -175,18 +175,51 @@ TEST_CASE("standby: readers see no half of a step, through splits and merges") {
         }
       }
     };
+    const auto list = [&] {
+      Client client(sites.fleet.cluster);
+      for (; count < 600; sites.fleet.Run(kMillisecond / 2)) {
+        const Reply reply = client.Call({"KEYS", three});
+        CHECK_MESSAGE((!IsError(reply) && reply.elements.empty()), reply.text);
+      }
+    };
     const auto resize = [&] {
       for (const char* partitions : {"5", "1", "4"}) {
         sites.fleet.Run(2 * kSecond);
         CHECK(sites.Ask(kClientSeat, {"CLUSTER", "PARTITIONS", partitions}) == "OK");
       }
     };
-    sites.fleet.cluster.Together({write, read, resize});
+    sites.fleet.cluster.Together({write, read, list, resize});
     sites.fleet.AwaitWhole();
     CHECK(sites.fleet.registry().map.partitions() == 4);
     for (uint32_t partition = 0; partition < 4; ++partition)
       CHECK(sites.Ask(kClientSeat, {"DEL", sites.fleet.KeyOf(partition)}).starts_with("READONLY"));
   });
+}
+
+TEST_CASE("standby: a step that ends between its parts is never shown, and needs a new base") {
+  Sites sites;
+  const Words keys = {sites.fleet.KeyOf(0), sites.fleet.KeyOf(1), sites.fleet.KeyOf(2)};
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    Client client(sites.fleet.cluster, Sites::kSingle);
+    for (int round = 1; round < 200 && sites.bases < 4; ++round) {
+      const std::string value = std::to_string(round);
+      client.Pipeline({{"MULTI"},
+                       {"FLUSHDB"},
+                       {"MSET", keys[0], value, keys[1], value, "count", value},
+                       {"COPY", keys[0], keys[2]},
+                       {"EXEC"}});
+      sites.fleet.Run(sites.fleet.cluster.Between(1, 40 * kMillisecond));
+      sites.relays_rest_until = sites.fleet.cluster.now() + 5 * kSecond;
+      sites.fleet.Kill({1, 2, 3});
+      sites.fleet.StartStopped();
+      sites.fleet.Run(3 * kSecond);
+      const Reply read = Client(sites.fleet.cluster).Call({"MGET", keys[0], keys[1], keys[2]});
+      for (const Reply& each : read.elements) CHECK(each.text == read.elements[0].text);
+      CHECK(sites.Shows(kClientSeat, value));
+    }
+  });
+  CHECK(sites.bases == 4);
 }
 
 TEST_CASE("standby: it keeps its keys when the source returns empty") {

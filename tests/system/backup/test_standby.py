@@ -70,12 +70,26 @@ class Standby(fixture.Backups):
                 ("SPOP", "old:set"), ("RENAME", "old:tagged", "renamed"), ("MOVE", "old:zset", 1), ("SWAPDB", 1, 2),
                 ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "old:stream", ">"), ("CACHE.INVALIDATE", "new"),
                 ("SET", "uploaded", b"y" * (20 << 20)), ("RENAME", "uploaded", "a"), ("RENAME", "large", "b"),
-                ("RENAME", "pieces", "c"), ("COPY", "long", "d"), ("LMOVE", "long", "e", "LEFT", "LEFT")])
+                ("RENAME", "pieces", "c"), ("MULTI",), ("CACHE.TAG", "long", "tag"), ("COPY", "long", "d"),
+                ("LMOVE", "long", "e", "LEFT", "LEFT"), ("EXEC",)])
         self.catch_up(source, standby)
         self.assertEqual(relay.log().count(FETCHING), 1, relay.log())
         self.assertEqual(digests(standby), digests(source))
         self.refuses_writes(standby)
         self.until(lambda: standby.info("replication")["standby_state"] == "following", "INFO has the state")
+
+    def test_renames_of_more_than_a_workspace_holds_need_no_copy(self) -> None:
+        source = self.single(*LOGGED)
+        fixture.fill(source, 60, b"x" * 600_000)
+        with fixture.running(3, *LOGGED, "--cluster-view", "forwarding", "--partitions", "4", "--compression", "no",
+                             "--maxmemory", "256mb", "--maxmemory-work", "32mb", *fixture.ELECTING) as fleet:
+            standby = fleet.servers[0]
+            relay = self.follow(standby, address_of(source), "--no-settings")
+            self.catch_up(source, standby)
+            source.call("EVAL", "for n = 0, 59 do redis.call('RENAME', 'key:' .. n, 'renamed:' .. n) end", 0)
+            self.catch_up(source, standby)
+            self.assertEqual(digests(standby), digests(source))
+            self.assertEqual(relay.log().count(FETCHING), 1, relay.log())
 
     def test_it_expires_and_evicts_only_what_its_source_does(self) -> None:
         source = self.single(*LOGGED)

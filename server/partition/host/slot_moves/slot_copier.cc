@@ -87,6 +87,7 @@ void SlotCopier::OnEffect(int database, std::span<const std::string_view> effect
   if (row->Has(kInternal)) StopFollowing(effect[1]);
   std::vector<std::string_view> keys;
   (void)ForEachKey(*row, effect, [&keys](std::string_view key) { keys.push_back(key); });
+  // keys.flush deletes single keys, but does not name them.
   if (row->Has(kAllKeys)) keys.assign(changed_jointly_.begin(), changed_jointly_.end());
   if (row->verb() == Verb::kListMove && effect[1] == effect[2]) keys.resize(1);  // A rotation.
   if (effect_bytes_ > options_.effect_bytes_max) {

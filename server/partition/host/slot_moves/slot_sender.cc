@@ -72,11 +72,12 @@ void SlotSender::Continue() {
     ticket_ = 0;
     return Pause(uint64_t{4} * LockTtlMs(locks_));  // The clients get most of the time.
   }
-  if (ticket_ == 0 && ShouldLock()) return Lock();
-  if (ticket_ != 0 && StagesForSource(env_.partition, leaving_)) {
+  const bool locks = ticket_ == 0 && ShouldLock();
+  if ((locks || ticket_ != 0) && StagesForSource(env_.partition, leaving_)) {
     ticket_ = 0;
     return WaitFor("a large value of the standby's source is arriving");
   }
+  if (locks) return Lock();
   env_.partition.Seal();
   if (ticket_ != 0 && is_last_ && copier_.backlog() == 0) return Leave();
 
