@@ -59,7 +59,7 @@ class RoleChange final : public std::enable_shared_from_this<RoleChange> {
     constexpr int kPollsMax = 1000;
     bool is_synced = true;
     for (uint32_t partition = 0; partition < indexes_.size(); ++partition)
-      is_synced = PollPartition(partition) && is_synced;
+      is_synced = (indexes_[partition] == 0 || PollPartition(partition)) && is_synced;
     if (is_synced) return answer_(Outcome::Replied(OkReply()));
     if (++polls_ == kPollsMax)
       return answer_(Outcome::Refused("UNCERTAIN The new role is not on the disks yet"));

@@ -14,7 +14,8 @@ namespace {
 uint32_t FirstOwnPartition(const ShardState& state) {
   for (uint32_t partition = 0; state.clustered() && partition < state.partitions(); ++partition) {
     const PartitionPlacement* placement = state.PlacementOf(partition);
-    if (placement != nullptr && std::ranges::contains(placement->replicas, state.topology->self))
+    if (placement != nullptr && !state.partition_map.SlotsOf(partition).empty() &&
+        std::ranges::contains(placement->replicas, state.topology->self))
       return partition;
   }
   return 0;

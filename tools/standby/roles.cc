@@ -123,7 +123,7 @@ Status Promote(administration::Context& context) {
     const bool is_running = LagMsOf(*view) < kLagOfRunningSourceMs;
     Status confirmed = context.terminal.Confirm(
         WhatMayBeMissing(*view) +
-        (is_running ? " The source seems to be running, and would go on taking writes; "
+        (is_running ? " If the source is still running, it will go on taking writes; "
                       "loomcache-admin switchover prevents that."
                     : "") +
         " Let this standby take writes?");

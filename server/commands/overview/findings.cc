@@ -443,7 +443,8 @@ void AddStandbyFinding(const Status& status, std::vector<Finding>& findings) {
     findings.push_back({"standby-gap", Severity::kWarning,
                         "This standby does not follow its source" +
                             (status.standby_until_ms == 0 ? "." : ", and " + lack + "."),
-                        "Read the log of loomcache-admin follow. If the source has lost its data, "
+                        "Start loomcache-admin follow, or read its log. If that says that the "
+                        "source may lack data, "
                         "this may be the only copy."});
   } else if (status.standby == StandbyState::kFollowing && status.standby_lag_ms() > kLagMsMax) {
     findings.push_back({"standby-behind", Severity::kWarning, "This standby " + lack + ".",

@@ -68,7 +68,7 @@ struct StandbyStep {
 struct StandbyReply {
   StandbyRecord record = {};  // After the step.
   base::Stamp stamp = 0;      // A reader that has passed it has all writes from before the step.
-  std::vector<raft::Index> indexes = {};  // Of the step's entry in each partition.
+  std::vector<raft::Index> indexes = {};  // Of the step's entry in each partition, or 0.
 
   static auto Fields(auto& self) { return std::tie(self.record, self.stamp, self.indexes); }
 };

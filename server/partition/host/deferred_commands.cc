@@ -17,6 +17,7 @@
 #include "server/partition/host/change_steps.h"
 #include "server/partition/host/partition_host.h"
 #include "server/partition/host/slot_moves/slot_receiver.h"
+#include "server/partition/participant/standby_work.h"
 #include "server/partition/replica/memory_shortage.h"
 #include "storage/keyspace/tiering/compressor.h"
 #include "storage/keyspace/tiering/value_tier.h"
@@ -282,7 +283,7 @@ void DeferredCommands::RunStep(Deferred command, bool has_waited) {
       lock_queue_.DelayForValues(command, partition_.state().slow_ms()))
     return;
   std::optional<storage::Compressor::Pause> pause;
-  if (kind == Kind::kLock) {
+  if (kind == Kind::kLock && !IsStandbyWork(request->work)) {
     pause.emplace(partition_.keyspace());
     if (std::string error = values_.Load(*request); !error.empty()) {
       return command.answer(Outcome::Replied(

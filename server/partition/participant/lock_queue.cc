@@ -210,7 +210,7 @@ Deferred LockQueue::Take(Waiters::iterator entry) {
 
 bool LockQueue::MakeWayFor(const Waiter& waiter, const Rank& rank) {
   if (waiter.kind == Kind::kStep) return true;
-  if (waiter.kind == Kind::kScan) return !locks_.HasIrrevocableUpTo(rank);
+  if (waiter.kind == Kind::kScan) return !locks_.HoldsUpScan(rank);
   return locks_.MakeWayFor(waiter.claim, rank, waiter.id);
 }
 

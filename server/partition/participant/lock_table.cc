@@ -65,9 +65,9 @@ bool LockTable::MakeWayFor(const Claim& claim, const Rank& rank, const Transacti
   return true;
 }
 
-bool LockTable::HasIrrevocableUpTo(const Rank& rank) const {
+bool LockTable::HoldsUpScan(const Rank& rank) const {
   return std::ranges::any_of(holders_, [&rank](const auto& entry) {
-    return (entry.second.decider || entry.second.is_pinned) && entry.second.rank <= rank;
+    return entry.second.is_pinned || (entry.second.decider && entry.second.rank <= rank);
   });
 }
 

@@ -75,7 +75,9 @@ class LockTable {
   // releases them and returns true. So nothing ever waits for a younger transaction that may itself
   // wait, and there is no deadlock.
   bool MakeWayFor(const Claim& claim, const Rank& rank, const TransactionId& id);
-  bool HasIrrevocableUpTo(const Rank& rank) const;
+  // A scan waits only for prepared holders up to its rank, so that it cannot starve, and for pinned
+  // ones.
+  bool HoldsUpScan(const Rank& rank) const;
 
   std::map<TransactionId, LockHolder>& holders() { return holders_; }
   const std::map<TransactionId, LockHolder>& holders() const { return holders_; }

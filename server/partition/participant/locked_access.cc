@@ -382,7 +382,8 @@ StepReply ReadLocked(Partition& partition, LockHolder& holder, const LockRequest
 }
 
 size_t BytesToLoad(storage::Keyspace& keyspace, const Work& work) {
-  if (!keyspace.has_values_to_load()) return 0;
+  // A standby cannot ask its source for a smaller step, so it loads one value after another.
+  if (!keyspace.has_values_to_load() || IsStandbyWork(work)) return 0;
   size_t bytes = 0;
   std::unordered_set<const storage::ItemHead*> seen;
   for (const auto* list : {&work.commands, &work.effects}) {

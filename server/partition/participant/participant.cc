@@ -10,6 +10,7 @@
 #include "server/partition/execution/log_readers.h"
 #include "server/partition/execution/partition_call.h"
 #include "server/partition/execution/refusals.h"
+#include "server/partition/participant/lock_queue.h"
 #include "server/partition/participant/locked_access.h"
 #include "server/partition/participant/standby_work.h"
 
@@ -18,6 +19,8 @@ namespace {
 
 constexpr uint64_t kResolveEveryMs = 200;
 constexpr uint64_t kCleanUpEveryMs = 5000;
+// It outlasts the wait of another partition for its values.
+constexpr uint32_t kPinnedTtlMs = 2 * LockQueue::kWaitMsMax;
 constexpr size_t kKeptReplyBytesMax = 1 << 20;
 
 // For admission.
@@ -70,7 +73,7 @@ std::string ReserveWork(Partition& partition, LockHolder& holder, const Work& wo
   constexpr size_t kCopies = 3;  // The ledger or the keys, the entry, and the log.
   const bool replays = IsStandbyWork(work);
   std::string refusal =
-      replays ? std::string(RefusalOfStandbyWork(partition, work)) : RefusalToGrow(partition, work);
+      replays ? RefusalOfStandbyWork(partition, work) : RefusalToGrow(partition, work);
   if (!refusal.empty()) return refusal;
   const base::BudgetRef budget = partition.options().memory;
   const size_t work_bytes = replays ? 0 : work.bytes();
@@ -188,9 +191,11 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     holder->last_piece = wanted.staged->number;
   }
   if (request.replays && IsStandbyWork(request.work)) {
-    const std::string_view error = RefusalOfStandbyWork(partition_, request.work);
-    if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::string(error)};
+    std::string error = RefusalOfStandbyWork(partition_, request.work);
+    if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::move(error)};
     holder->is_pinned = true;
+    holder->lock_ttl_ms = std::max(holder->lock_ttl_ms, kPinnedTtlMs);
+    holder->due_ms = partition_.state().slow_ms() + holder->lock_ttl_ms;
     RunStandbyWork(partition_, request.work);  // If it fails, the last work finds another record.
   }
   return ReadLocked(partition_, *holder, wanted, std::move(reply));
@@ -448,7 +453,8 @@ std::vector<Overdue> Participant::Tick() {
   for (auto& [id, due_ms] : outcomes_) {
     if (now_ms < due_ms) continue;
     due_ms = now_ms + kCleanUpEveryMs;
-    overdue.push_back({id, std::nullopt, ledger_.Find(id)->prepared});
+    // A single server that has loaded other data has lost the record, but kept its term.
+    overdue.push_back({id, std::nullopt, ledger_.Find(id).value_or({}).prepared});
   }
   if (term_ != 0 && term_ == partition_.term()) staging_.DropAbandoned();
   return overdue;

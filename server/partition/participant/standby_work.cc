@@ -57,9 +57,13 @@ bool IsStandbyWork(const Work& work) {
   return work.commands.size() == 1 && work.commands[0].args[0] == commands::kStandbyWork.name;
 }
 
-std::string_view RefusalOfStandbyWork(Partition& partition, const Work& work) {
+std::string RefusalOfStandbyWork(Partition& partition, const Work& work) {
   constexpr size_t kCopies = 3;  // In the ledger or the keys, the entry, and the log.
-  if (partition.admission().disk_full()) return kDiskFullError;
+  if (partition.admission().disk_full()) return std::string(kDiskFullError);
+  // REPLICAOF waits for no lock.
+  const auto own = base::DecodeFields<StandbyWork>(work.commands[0].args[1]);
+  if (own && own->record.state == StandbyState::kHeld)
+    return StandbyFactsOf(partition.state()).obstacle;
   if (work.effects.empty()) return {};
   base::Reservation room(partition.options().memory, base::MemoryUse::kUpkeep);
   if (room.GrowOrWait(kCopies * work.bytes()) == base::Grant::kYes) return {};

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "server/partition/execution/partition.h"
 #include "server/partition/execution/standby_record.h"
@@ -14,9 +13,9 @@ namespace server {
 StandbyFacts StandbyFactsOf(const PartitionState& state);
 
 bool IsStandbyWork(const Work& work);
-// Returns the error, or an empty view. Only the source may evict or refuse, so maxmemory does not
+// Returns the error, or an empty string. Only the source may evict or refuse, so maxmemory does not
 // apply. The process's limit does.
-std::string_view RefusalOfStandbyWork(Partition& partition, const Work& work);
+std::string RefusalOfStandbyWork(Partition& partition, const Work& work);
 // Returns the reply; see StandbyWork. The partition must be able to propose.
 std::string RunStandbyWork(Partition& partition, const Work& work);
 

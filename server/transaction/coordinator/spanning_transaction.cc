@@ -482,11 +482,11 @@ void SpanningTransaction::Retry() {
 void SpanningTransaction::Fail(Outcome outcome, std::span<const uint32_t> partitions) {
   Abort();
   const size_t wanted = resp::WantedMemoryOf(outcome.reply);
-  const bool shrinks = outcome.status == Outcome::Status::kRefused && plan_->Shrink();
-  if (shrinks || (wanted != 0 && now_ms() < cost_.began_ms + kRoomWaitMs)) {
+  const bool may_wait = wanted != 0 && now_ms() < cost_.began_ms + kRoomWaitMs;
+  if (may_wait || (outcome.status == Outcome::Status::kRefused && plan_->Shrink())) {
     commit_.clear();
     shares_.clear();
-    return context_.sender.AfterRoom(shrinks ? 0 : wanted, cost_.began_ms + kRoomWaitMs,
+    return context_.sender.AfterRoom(wanted, cost_.began_ms + kRoomWaitMs,
                                      [self = shared_from_this()] {
                                        self->began_slow_ms_ = self->slow_ms();
                                        self->Attempt();

@@ -64,7 +64,7 @@ class StandbyPlan final : public Plan {
     if (!divided) error_ = divided.error();
     divided_ = std::move(divided).value_or({});
     ByPartition<LockRequest> locks;
-    for (uint32_t partition = 0; partition < env_.map.partitions(); ++partition) {
+    for (const uint32_t partition : PartitionsWithSlots(env_.map)) {
       locks[partition] = {.claim = ClaimIn(partition),
                           .probes = {{0, {std::string(commands::kStandbyFacts.name)}}}};
     }
@@ -89,8 +89,9 @@ class StandbyPlan final : public Plan {
   // The values of a few short effects may exceed a workspace.
   bool Shrink() override {
     constexpr size_t kDivisor = 8;
-    if (part_index_ != 0 && divided_.parts.size() != 1) return false;  // Some work has run.
-    if (!workspace_ && result_bytes_ <= step_.effects.size()) return false;
+    constexpr size_t kLargeResultBytes = 1 << 20;
+    if (part_index_ != 0 && divided_.parts.size() != 1) return false;    // Some work has run.
+    if (!workspace_ && result_bytes_ < kLargeResultBytes) return false;  // The node is just full.
     size_t longest = 0;
     for (const StepPart& part : divided_.parts)
       longest = std::max(longest, part.replayed.steps.size());
@@ -108,13 +109,14 @@ class StandbyPlan final : public Plan {
     if (!error_.empty()) return commands::ErrorReply(error_);
     StandbyReply whole;
     std::vector<StandbyRecord> records;
-    for (const std::vector<std::string>& each : replies | std::views::values) {
+    for (const auto& [partition, each] : replies) {
       const std::string_view bytes = each.front();
       if (!bytes.starts_with('+')) return each.front();
       std::optional<StandbyReply> reply = base::DecodeFields<StandbyReply>(bytes.substr(1));
       if (!reply) return commands::ErrorReply(kUnknownCallError);
       records.push_back(std::move(reply->record));
       whole.stamp = std::max(whole.stamp, reply->stamp);
+      whole.indexes.resize(partition);
       whole.indexes.append_range(reply->indexes);
     }
     whole.record = CombinedRecord(records);
@@ -148,19 +150,19 @@ class StandbyPlan final : public Plan {
     if (!error_.empty()) return {.error = error_};
     StandbyFacts whole;
     std::vector<StandbyRecord> records;
-    for (const StepReply& reply : granted | std::views::values) {
+    for (const auto& [partition, reply] : granted) {
       std::optional<StandbyFacts> facts;
       if (reply.replies.size() == 1) facts = base::DecodeFields<StandbyFacts>(reply.replies[0]);
       if (!facts) return {.error = kUnknownCallError};
       if (whole.obstacle.empty()) whole.obstacle = std::move(facts->obstacle);
-      serials_.push_back(facts->record.serial);
+      serials_[partition] = facts->record.serial;
       records.push_back(std::move(facts->record));
     }
     whole.record = before_ = CombinedRecord(records);
     const auto next = NextRecord(step_, whole);
     if (!next) return {.error = error_ = next.error()};
     // A partition that differs must not go on as if nothing had happened.
-    if (!*next && before_.serial != serials_[0]) return {.work = WorkFor(before_)};
+    if (!*next && before_.serial != records[0].serial) return {.work = WorkFor(before_)};
     if (!*next || step_.kind != StandbyStep::Kind::kApply) return {.work = WorkFor(*next)};
     // Work that changes nothing pins the locks, before any that does.
     return divided_.parts.size() == 1 ? BeginPart() : AtOnce(WorkFor(std::nullopt));
@@ -190,7 +192,7 @@ class StandbyPlan final : public Plan {
     StandbyRecord record = is_last ? step_.record : Damaged(step_.record);
     if (!is_last) record.serial = base::MixBits(record.serial + part_index_);
     ByPartition<Work> shares = WorkFor(record, empties);
-    std::ranges::fill(serials_, record.serial);
+    std::ranges::fill(serials_ | std::views::values, record.serial);
     for (auto& [partition, work] : shares) {
       result_bytes_ += results[partition].bytes();
       work.effects = std::move(results[partition].effects);
@@ -203,8 +205,8 @@ class StandbyPlan final : public Plan {
   ByPartition<Work> WorkFor(const std::optional<StandbyRecord>& record,
                             bool empties = false) const {
     ByPartition<Work> work;
-    for (uint32_t partition = 0; partition < serials_.size(); ++partition) {
-      const StandbyWork own{record.has_value(), serials_[partition], empties, record.value_or({})};
+    for (const auto& [partition, serial] : serials_) {
+      const StandbyWork own{record.has_value(), serial, empties, record.value_or({})};
       work[partition].commands = {
           {0, {std::string(commands::kStandbyWork.name), base::EncodeFields(own)}}};
     }
@@ -217,7 +219,7 @@ class StandbyPlan final : public Plan {
   size_t replayed_max_ = SIZE_MAX;
   // The current attempt.
   StepParts divided_;
-  std::vector<uint64_t> serials_;  // By partition, once they are locked.
+  ByPartition<uint64_t> serials_;  // Once they are locked.
   StandbyRecord before_;
   size_t part_index_ = 0;
   size_t result_bytes_ = 0;  // Of its workspaces.

@@ -111,6 +111,11 @@ void Reverse(StepPart& part) {
 
 }  // namespace
 
+std::vector<uint32_t> PartitionsWithSlots(const discovery::PartitionMap& map) {
+  const auto has_slots = [&map](uint32_t partition) { return !map.SlotsOf(partition).empty(); };
+  return {std::from_range, std::views::iota(0U, map.partitions()) | std::views::filter(has_slots)};
+}
+
 // It goes from the last effect to the first. A direct effect shares no key with a later replayed
 // one, so it may follow them all.
 std::expected<StepParts, std::string> DivideStep(std::string_view effects,
@@ -138,7 +143,7 @@ std::expected<StepParts, std::string> DivideStep(std::string_view effects,
       part.replayed.transaction = true;
       part.replayed.steps.push_back(std::move(call.steps.front()));
     } else if (effect.owners.count == Owners::Count::kNone) {
-      for (uint32_t each = 0; each < map.partitions(); ++each)
+      for (const uint32_t each : PartitionsWithSlots(map))
         part.direct[each].push_back(effect.command);
     } else {
       part.direct[effect.owners.only].push_back(std::move(effect.command));

@@ -2,6 +2,7 @@
 // one effect may name keys of several.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <string>
 #include <string_view>
@@ -25,6 +26,10 @@ struct StepParts {
   std::vector<StepPart> parts;
   bool uses_all_keys = false;
 };
+
+// Those that take part in a step. A partition may still await its slots while a higher one has
+// some.
+std::vector<uint32_t> PartitionsWithSlots(const discovery::PartitionMap& map);
 
 // `effects` is as in StandbyStep. A part also ends after `replayed_max`. An error is for the
 // client.

@@ -91,7 +91,9 @@ LinkResult<StandbyRelay::Outcome> StandbyRelay::TakeBase() {
   const LinkResult<ReadProgress> start = AttachReader(source_, position.reader);
   if (!start) return std::unexpected(start.error());
   position.progress = *start;
-  events_.log("Fetching a full copy of the source.");
+  const bool is_damaged = view_->record.state == StandbyState::kDamaged;
+  events_.log(std::string("Fetching a full copy of the source") +
+              (is_damaged ? ", because the standby is damaged." : "."));
   base_pause_ms_ = std::clamp<uint64_t>(2 * base_pause_ms_, 1000, kPauseMsMax);
   const auto file = source_.FetchBase();
   if (!file) return std::unexpected(file.error());

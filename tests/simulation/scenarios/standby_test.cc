@@ -2,6 +2,9 @@
 #include "tests/simulation/workloads/standby.h"
 
 #include "base/parse_number.h"
+#include "server/call/peer_commands.h"
+#include "server/partition/execution/partition_call.h"
+#include "server/partition/host/slot_moves/slot_messages.h"
 #include "server/transfer/changes/standby_roles.h"
 #include "tests/simulation/scenarios/fleet.h"
 
@@ -25,6 +28,28 @@ class DyingLink final : public SimLink {
 
  private:
   int& left_;
+};
+
+// Partition 2 is the last to finish a step, and the last to receive its slots.
+struct SlowPartition final : NodeObserver {
+  bool OnStep(const Step& step) override {
+    if (step.partition != 2 || !Loses(step.command)) return true;
+    step.command.answer(server::Outcome::Of(server::Outcome::Status::kNotExecuted));
+    return false;
+  }
+
+  bool Loses(const server::Deferred& command) {
+    if (command.command == &server::commands::kSlotChunk) {
+      const auto chunk = base::DecodeFields<server::SlotChunk>(command.call->steps[0].args[1]);
+      return chunk->number == 0 && ++first_chunks % 20 != 0;
+    }
+    return server::commands::IsTransactionStep(*command.command) &&
+           server::StepRequestOf(*command.call)->kind == server::StepRequest::Kind::kFinish &&
+           ++finishes % 3 == 0;
+  }
+
+  int first_chunks = 0;
+  int finishes = 0;
 };
 
 // Each side has a relay that runs all the time. The single server begins as the source.
@@ -140,10 +165,13 @@ TEST_CASE(
 
 // A step with a flush and a later RENAME across partitions runs in two parts.
 TEST_CASE("standby: readers see no half of a step, through splits and merges") {
+  SlowPartition slow;
   Sites sites;
+  sites.fleet.cluster.Observe(slow);
   const std::string one = sites.fleet.KeyOf(0);
   const std::string two = sites.fleet.KeyOf(1);
   const std::string three = sites.fleet.KeyOf(2);
+  const std::string plain = "{" + three + "}plain";  // No workspace locks it.
   sites.Run([&] {
     CHECK(sites.Shows(kClientSeat, "0"));
     int count = 0;
@@ -158,6 +186,7 @@ TEST_CASE("standby: readers see no half of a step, through splits and merges") {
                          {"COPY", three, one},
                          {"RENAME", three, two},
                          {"SET", "count", value},
+                         {"SET", plain, value},
                          {"EXEC"}});
       }
     };
@@ -165,7 +194,7 @@ TEST_CASE("standby: readers see no half of a step, through splits and merges") {
       Client client(sites.fleet.cluster);
       for (int newest = 0; newest < 600; sites.fleet.Run(kMillisecond / 2)) {
         // Each read may see a later step than the one before.
-        for (const std::string& key : {one, two, std::string("count")}) {
+        for (const std::string& key : {one, two, plain}) {
           const Reply reply = client.Call({"GET", key});
           if (newest == 0 && reply.text.empty()) continue;
           const int seen = base::ParseNumber<int>(reply.text).value_or(-1);
@@ -194,6 +223,35 @@ TEST_CASE("standby: readers see no half of a step, through splits and merges") {
     for (uint32_t partition = 0; partition < 4; ++partition)
       CHECK(sites.Ask(kClientSeat, {"DEL", sites.fleet.KeyOf(partition)}).starts_with("READONLY"));
   });
+  CHECK(sites.bases == 1);
+}
+
+// A partition may have no slots yet while a higher one has.
+TEST_CASE("standby: moves that end in any order need no new base") {
+  SlowPartition slow;
+  Sites sites;
+  sites.fleet.cluster.Observe(slow);
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    bool has_ended = false;
+    const auto write = [&] {
+      for (; !has_ended; sites.fleet.Run(5 * kMillisecond))
+        sites.Ask(Sites::kSingle, {"INCR", "count"});
+    };
+    const auto resize = [&] {
+      for (const uint32_t partitions : {2U, 4U, 9U, 2U, 12U}) {
+        CHECK(sites.Ask(kClientSeat, {"CLUSTER", "PARTITIONS", std::to_string(partitions)}) ==
+              "OK");
+        CHECK(sites.fleet.Until(
+            [&] { return sites.fleet.registry().map.partitions() == partitions; }));
+        sites.fleet.AwaitWhole();
+      }
+      has_ended = true;
+    };
+    sites.fleet.cluster.Together({write, resize});
+    CHECK(sites.Shows(kClientSeat, sites.Ask(Sites::kSingle, {"GET", "count"})));
+  });
+  CHECK(sites.bases == 1);
 }
 
 TEST_CASE("standby: a step that ends between its parts is never shown, and needs a new base") {

@@ -1,8 +1,9 @@
 """A drill: a standby follows over a slow link, changes places with its source twice, and outlives it.
 
-    tests/run tests/system/backup/measure_standby.py SERVER_PROGRAM ADMIN_PROGRAM MEGABYTES
+    tests/run tests/system/backup/measure_standby.py SERVER_PROGRAM ADMIN_PROGRAM MEGABYTES [PARTITIONS]
 
-Both sides are single servers that sync each write. A proxy delays the bytes between them, and loses none.
+Both sides are single servers that sync each write, or with PARTITIONS clusters of one node. A proxy delays the bytes
+between them, and loses none.
 """
 
 import asyncio
@@ -138,12 +139,19 @@ def following(standby: int, link: SlowLink) -> Iterator[None]:
             process.kill()
 
 
-def drill(folder: pathlib.Path, megabytes: int) -> dict[str, float]:
+def shape(partitions: int) -> tuple[str, ...]:
+    if partitions == 0:
+        return ()
+    return ("--cluster-enabled", "yes", "--cluster-view", "one-redis", "--cluster-port", str(free_ports(1)),
+            "--replication-factor", "1", "--partitions", str(partitions))
+
+
+def drill(folder: pathlib.Path, megabytes: int, partitions: int = 0) -> dict[str, float]:
     keys = megabytes * 1_000_000 // VALUE_BYTES
     figures: dict[str, float] = {}
     with contextlib.ExitStack() as stack:
-        one, pid = stack.enter_context(running(sys.argv[1], folder / "one", *SETTINGS))
-        two, _ = stack.enter_context(running(sys.argv[1], folder / "two", *SETTINGS))
+        one, pid = stack.enter_context(running(sys.argv[1], folder / "one", *SETTINGS, *shape(partitions)))
+        two, _ = stack.enter_context(running(sys.argv[1], folder / "two", *SETTINGS, *shape(partitions)))
         links = {port: SlowLink(port) for port in (one, two)}
         write(one, list(range(keys)), seed=1)
         writer = Writer([one, two], keys)
@@ -183,5 +191,5 @@ if __name__ == "__main__":
     own_network.enter()
     table = Table()
     with tempfile.TemporaryDirectory() as temporary:
-        for title, figure in drill(pathlib.Path(temporary), int(sys.argv[3])).items():
+        for title, figure in drill(pathlib.Path(temporary), *map(int, sys.argv[3:])).items():
             table.line({"standby": title, "result": figure})

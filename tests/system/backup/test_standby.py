@@ -82,7 +82,7 @@ class Standby(fixture.Backups):
         source = self.single(*LOGGED)
         fixture.fill(source, 60, b"x" * 600_000)
         with fixture.running(3, *LOGGED, "--cluster-view", "forwarding", "--partitions", "4", "--compression", "no",
-                             "--maxmemory", "256mb", "--maxmemory-work", "32mb", *fixture.ELECTING) as fleet:
+                             "--maxmemory-process", "160mb", *fixture.ELECTING) as fleet:
             standby = fleet.servers[0]
             relay = self.follow(standby, address_of(source), "--no-settings")
             self.catch_up(source, standby)
@@ -90,6 +90,18 @@ class Standby(fixture.Backups):
             self.catch_up(source, standby)
             self.assertEqual(digests(standby), digests(source))
             self.assertEqual(relay.log().count(FETCHING), 1, relay.log())
+
+    def test_a_step_may_change_more_compressed_values_than_fit_plain(self) -> None:
+        source = self.single(*LOGGED)
+        standby = self.single(*LOGGED, "--maxmemory-process", "128mb", "--compression", "yes",
+                              "--maxmemory-policy", "allkeys-lru")
+        relay = self.follow(standby, address_of(source), "--no-settings")
+        fixture.fill(source, 5000, b"a page of text " * 2000)
+        self.catch_up(source, standby)
+        source.call("EVAL", "for n = 0, 4999 do redis.call('APPEND', 'key:' .. n, '.') end", 0)
+        self.catch_up(source, standby)
+        self.assertEqual(standby.call("GETRANGE", "key:4999", -2, -1), b" .")
+        self.assertEqual(relay.log().count(FETCHING), 1, relay.log())
 
     def test_it_expires_and_evicts_only_what_its_source_does(self) -> None:
         source = self.single(*LOGGED)
