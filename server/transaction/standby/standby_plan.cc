@@ -165,7 +165,13 @@ class StandbyPlan final : public Plan {
     if (!*next && before_.serial != records[0].serial) return {.work = WorkFor(before_)};
     if (!*next || step_.kind != StandbyStep::Kind::kApply) return {.work = WorkFor(*next)};
     // Work that changes nothing pins the locks, before any that does.
-    return divided_.parts.size() == 1 ? BeginPart() : AtOnce(WorkFor(std::nullopt));
+    if (divided_.parts.size() != 1) return AtOnce(WorkFor(std::nullopt));
+    if (!IsIncomplete(before_.state) || IsIncomplete(step_.record.state)) return BeginPart();
+    // All partitions begin to serve at once.
+    Next all_keys;
+    for (const uint32_t partition : serials_ | std::views::keys)
+      all_keys.locks[partition].claim.all = true;
+    return all_keys;
   }
 
   static Next AtOnce(ByPartition<Work> work) {
