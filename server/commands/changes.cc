@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/parse_number.h"
-#include "base/system_random.h"
 #include "server/api/scatter.h"
 #include "server/api/services.h"
 #include "server/api/session.h"
@@ -155,7 +154,8 @@ void RecordContinuousBackup(Services& node, std::string name, std::optional<uint
 
 void ChangesAttach(SessionCall& call) {
   if (!HasReaderName(call) || !KnowsPartitions(call)) return;
-  ChangesStep step{ChangesStep::Kind::kAttach, std::string(call.args[2]), base::RandomBits()};
+  ChangesStep step{ChangesStep::Kind::kAttach, std::string(call.args[2]),
+                   call.node.state.counters.clock.Next(call.node.wall_ms())};
   std::make_shared<ReaderChange>(call.node, std::move(step))->Run(call.session.DeferOutcome());
 }
 

@@ -35,7 +35,7 @@ inline constexpr std::string_view kDepartureMark = "departure";
 
 struct LogReader {
   std::string name;
-  uint64_t history = 0;    // Random. It changes when the reader attaches again.
+  uint64_t history = 0;    // The stamp at which it asked to be attached.
   raft::Index index = 0;   // Replicas keep the log from this entry on.
   int64_t renewed_ms = 0;  // Unix time.
 

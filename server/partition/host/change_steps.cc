@@ -27,6 +27,13 @@ class ChangesStepRunner {
 
   Reply Attach() {
     if (is_disk_full()) return std::unexpected("TRYAGAIN The disk is full");
+    // An attachment that has failed may still arrive, after the reader's next one.
+    const auto is_later = [this](const LogReader& each) {
+      return each.name == step_.name && each.history > step_.history &&
+             each.IsActive(partition_.state().wall_ms());
+    };
+    if (std::ranges::any_of(readers_, is_later))
+      return std::unexpected("TRYAGAIN A reader of this name has just attached");
     std::erase_if(readers_, [this](const LogReader& each) { return each.name == step_.name; });
     if (readers_.size() >= kReadersMax)
       return std::unexpected("ERR The log has too many readers: remove one with CHANGES FORGET");
