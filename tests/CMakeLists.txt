@@ -71,7 +71,7 @@ loom_unit_test(client LINK loom_client)
 loom_unit_test(shard LINK loom_transfer)
 loom_unit_test(node LINK loom_simulated loom_node)
 
-# Larger than a unit test can be. docs/reference/performance.md has the command for 200 nodes.
+# Larger than a unit test can be. tests/bench/results.md has the command for 200 nodes.
 loom_library(loom_large_world SOURCES simulation/scale/*.cc EXCLUDE "/main.cc$" LINK loom_peer)
 # It measures time, and the linker would give the server's code any unoptimised copies of templates.
 loom_program(large_cluster SOURCES simulation/scale/main.cc LINK loom_large_world loom_test_main)

@@ -15,7 +15,9 @@ from loomtools.measurements.sections import SECTIONS
 from loomtools.server import ROOT
 from loomtools.wait import wait_until
 
-README, PERFORMANCE = (Path(ROOT, page).read_text() for page in (pages.README, pages.PERFORMANCE))
+README, PERFORMANCE, RESULTS = (Path(ROOT, page).read_text()
+                                for page in (pages.README, pages.PERFORMANCE, pages.RESULTS))
+MEASURED = PERFORMANCE + RESULTS
 PAGE = "Before.\n\n<!-- measured: applications -->\nold\n<!-- end -->\n\nAfter.\n"
 
 
@@ -63,6 +65,9 @@ class Rendering(unittest.TestCase):
     def test_a_table_without_a_result_stays(self) -> None:
         self.assertEqual(pages.render(PAGE, tables.TABLES, {}), (PAGE, []))
 
+    def test_a_summary_is_not_written_from_results(self) -> None:
+        self.assertEqual(pages.render(PERFORMANCE, tables.TABLES, {}), (PERFORMANCE, []))
+
     def test_a_result_that_lacks_a_system_is_a_fault_and_changes_nothing(self) -> None:
         page, [fault] = pages.render(PAGE, tables.TABLES, printed(("LoomCache", 1, 1), ("Redis 8.8", 1, 1)))
         self.assertEqual(page, PAGE)
@@ -74,8 +79,8 @@ class Rendering(unittest.TestCase):
         self.assertEqual({cell: tables.show(cell) for cell in shown}, shown)
 
     def test_the_pages_the_tables_and_the_sections_match(self) -> None:
-        blocks = [name for _, name, _ in pages.BLOCK.findall(PERFORMANCE)]
-        self.assertCountEqual(blocks, tables.TABLES)
+        blocks = [name for _, name, _ in pages.BLOCK.findall(README + MEASURED)]
+        self.assertCountEqual(blocks, [*tables.TABLES, *summary.SUMMARIES])
         self.assertCountEqual({name for table in tables.TABLES.values() for name in table.sections},
                               [section.name for section in SECTIONS])
         runs = {section.name: section.runs for section in SECTIONS}
@@ -86,17 +91,23 @@ class Rendering(unittest.TestCase):
 
 
 class Summary(unittest.TestCase):
-    def test_readme_has_the_figures_of_the_performance_page(self) -> None:
-        self.assertEqual(summary.render(README, PERFORMANCE), README, "run tools/measure --render")
+    def test_the_summaries_have_the_figures_of_the_tables(self) -> None:
+        for page in README, PERFORMANCE, RESULTS:
+            self.assertEqual(summary.render(page, MEASURED), page, "run tools/measure --render")
+
+    def test_a_cost_follows_the_median_of_its_table(self) -> None:
+        changed = re.sub(r"^(\| restore into three nodes) .*", r"\1 | 77 (1 to 99) | 7.0 | 11 |", MEASURED,
+                         flags=re.MULTILINE)
+        self.assertRegex(summary.render(PERFORMANCE, changed), r"\| a restore, s \| .* \| 77 \| 7\.0 \|")
 
     def test_the_figure_decides_whether_a_row_is_a_saving_or_a_cost(self) -> None:
         for figure, verdict in ("0.11", "less"), ("0.91", "similar"), ("9.1", "more"):
-            changed = re.sub(r"^(\| mixed .*) \S+ \|$", rf"\1 {figure} |", PERFORMANCE, flags=re.MULTILINE)
+            changed = re.sub(r"^(\| mixed .*) \S+ \|$", rf"\1 {figure} |", MEASURED, flags=re.MULTILINE)
             self.assertIn(f"| {verdict} memory | **{figure}** | mixed", summary.render(README, changed))
 
     def test_a_missing_row_is_named(self) -> None:
         with self.assertRaisesRegex(LookupError, "Celery"):
-            summary.render(README, PERFORMANCE.replace("| Celery |", "| other |"))
+            summary.render(README, MEASURED.replace("| Celery |", "| other |"))
 
 
 class Running(unittest.TestCase):

@@ -32,7 +32,7 @@ def anchors_of(text: str) -> set[str]:
 class Manual:
     def __init__(self, root: Path) -> None:
         self.root = root.resolve()
-        patterns = "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs/**/*.md"
+        patterns = "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", "docs/**/*.md", "tests/bench/*.md"
         self.pages = [self.root / "README.md", *(page for each in patterns for page in sorted(self.root.glob(each)))]
         self.settings = set(re.findall(r'(?:\{|Other\()"([\w-]+)",', self._read("server/platform/config/*.cc")))
         self.settings -= REMOVED

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from .results import Result, number
 
-PERFORMANCE, README = "docs/reference/performance.md", "README.md"
+PERFORMANCE, RESULTS, README = "docs/reference/performance.md", "tests/bench/results.md", "README.md"
 BLOCK = re.compile(r"^(<!-- measured: (\S+) -->\n).*?^(<!-- end -->)$", re.MULTILINE | re.DOTALL)
 
 Rows = list[list[str]]  # The first one names the columns.
@@ -56,13 +56,16 @@ def _caption(sections: Sequence[Runs]) -> str:
 
 
 def render(page: str, tables: Mapping[str, Table], results: Mapping[str, Runs]) -> tuple[str, list[str]]:
-    """Returns the new page, and the faults. A table stays as it is if a result is absent or does not fit."""
+    """Returns the new page, and the faults. A table stays as it is if a result is absent or does not fit.
+
+    Blocks that `tables` does not name stay too, since summary.py writes them.
+    """
     faults = []
 
     def replace(block: re.Match[str]) -> str:
         begin, name, end = block.groups()
         try:
-            if set(tables[name].sections) <= set(results):
+            if name in tables and set(tables[name].sections) <= set(results):
                 return f"{begin}\n{tables[name].markdown(results)}\n{end}"
         except (LookupError, ValueError, ZeroDivisionError) as error:
             faults.append(f"the table {name} cannot be written: {error!r}")

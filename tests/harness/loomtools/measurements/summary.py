@@ -1,10 +1,11 @@
-"""README's figures. They are read from the tables of the performance page, so the two pages cannot disagree."""
+"""The tables that sum up others. They are read from the written tables, so the pages cannot disagree."""
 
+import re
 import statistics
 
 from . import pages
 from .results import Line, number, rows_of
-from .tables import VALKEY, show
+from .tables import OURS, VALKEY, show
 
 NOISE = 0.2  # Ratios vary this much between runs.
 APPLICATIONS = ("Celery", "Sidekiq", "BullMQ", "Django's cache", "PHP sessions")
@@ -19,9 +20,9 @@ def _tables(page: str) -> dict[str, dict[str, Line]]:
     return tables
 
 
-def _figures(performance: str) -> list[tuple[str, str, str, float]]:
+def _figures(measured: str) -> list[tuple[str, str, str, float]]:
     """Each has the resource, the work, the setup, and LoomCache's figure divided by Valkey's."""
-    tables = _tables(performance)
+    tables = _tables(measured)
 
     def cpu(table: str, work: str) -> float:
         """Without io_uring, because README recommends containers, and most of them forbid it."""
@@ -52,10 +53,50 @@ def _figures(performance: str) -> list[tuple[str, str, str, float]]:
          number(write["one partition"]) / number(write[VALKEY]))]
 
 
-def render(readme: str, performance: str) -> str:
-    """Returns README with a new table. Raises LookupError if the performance page lacks a figure."""
+def _savings_and_costs(measured: str) -> pages.Rows:
     rows = [["LoomCache needs", "÷ Valkey", "for", "on"]]
-    for resource, work, setup, ratio in sorted(_figures(performance), key=lambda figure: figure[-1]):
+    for resource, work, setup, ratio in sorted(_figures(measured), key=lambda figure: figure[-1]):
         verdict = "less" if ratio <= 1 - NOISE else "more" if ratio >= 1 + NOISE else "similar"
         rows.append([f"{verdict} {resource}", f"**{show(ratio)}**", work, setup])
-    return pages.BLOCK.sub(lambda block: f"{block[1]}\n{pages.markdown_of(rows)}\n{block[3]}", readme)
+    return rows
+
+
+def _costs(measured: str) -> pages.Rows:
+    """Large costs whose tables are not on the performance page. A reader of only that page must still see them."""
+    tables = _tables(measured)
+
+    def medians(table: str, row: str, ours: str = OURS, theirs: str = VALKEY) -> list[str]:
+        return [tables[table][row][column].partition(" (")[0] for column in (ours, theirs)]
+
+    spread, split, full = "clients on all three nodes", "the same, with 16 partitions", "a full cache that compresses"
+    limiter = "limiter, 500 a second"
+    return [
+        ["work", "on", OURS, VALKEY],
+        ["a Sidekiq job, CPU µs", spread, *medians("applications", "Sidekiq")],
+        ["a BullMQ job without a hash tag, CPU µs", split, *medians("applications", "BullMQ without a hash tag")],
+        ["a rate limiter's script, CPU µs", f"{spread}; Valkey has no log",
+         *medians("one-redis", limiter, "one partition")],
+        ["that script, CPU µs", split, *medians("one-redis", limiter, "16 partitions")],
+        ["`SET` of 30 kB, CPU µs", "one server with its log; Valkey has none",
+         *medians("one-server", "SET of 30 kB, one server")],
+        ["`SET` of 4 kB, CPU µs", "a sharded store; Valkey syncs only once a second",
+         *medians("sharded", "cluster SET of 4 kB, store")],
+        ["`SET` of a new key, CPU µs", full, *medians("compressed-cpu", "SET of new keys", "default")],
+        ["reads and writes, serial time in µs", full, *medians("compressed-serial", "Zipf", "default")],
+        ["`ACL SETUSER` among 1,000 users, CPU µs", "three nodes",
+         *medians("crowds", "ACL SETUSER among 1,000 users: CPU us")],
+        ["memory ÷ data that does not compress", "three copies; Valkey has two",
+         *medians("copies", "resident memory ÷ data", "`tiering no`", f"{VALKEY}, two copies")],
+        ["a restore, s", "three nodes; one Valkey loads the file", *medians("bulk", "restore into three nodes")]]
+
+
+SUMMARIES = {"summary": _savings_and_costs, "costs": _costs}
+
+
+def render(page: str, measured: str) -> str:
+    """Returns the page with new summaries of the tables in `measured`. Raises LookupError if those lack a figure."""
+    def replace(block: re.Match[str]) -> str:
+        begin, name, end = block.groups()
+        return f"{begin}\n{pages.markdown_of(SUMMARIES[name](measured))}\n{end}" if name in SUMMARIES else block[0]
+
+    return pages.BLOCK.sub(replace, page)
