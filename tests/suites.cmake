@@ -26,6 +26,7 @@ loom_test(docs.checker 60 tests/run tests/deployment/docs/test_checker.py)
 loom_test(docs.settings 60 settings_page --check docs/reference/configuration.md)
 loom_test(docs.measure 60 tests/run tests/deployment/docs/test_measure.py)
 loom_test(docs.examples 600 tests/run tests/deployment/docs/test_examples.py ${server} $<TARGET_FILE:loomcache_admin>)
+loom_test(docs.production 600 tests/run tests/deployment/docs/test_production.py ${server} $<TARGET_FILE:loomcache_admin>)
 if(PROJECT_BINARY_DIR STREQUAL ${PROJECT_SOURCE_DIR}/build/release)  # Which tools/run and tools/package use.
   loom_test(docs.readme 300 tests/run tests/deployment/docs/test_readme.py)
   loom_test(package 300 tests/run tests/deployment/package/test_install.py ${PROJECT_BINARY_DIR})

@@ -12,7 +12,7 @@ import unittest
 from collections.abc import Iterator
 from pathlib import Path
 
-from loomtools import case, certificates, own_network, resp
+from loomtools import case, own_network
 from loomtools.deployment import ELECTING
 from loomtools.server import ROOT, Server
 
@@ -92,30 +92,6 @@ class Examples(case.Case):
                         self.assertEqual(printed.strip(), step.partition("# ")[2])
                 finally:
                     run(stop)
-
-    def test_the_lines_for_three_machines_and_for_tls_form_a_cluster(self) -> None:
-        if not os.environ.get(own_network.MARK):
-            self.skipTest("their ports are fixed, so they need a network namespace")
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        certificates.make(folder)
-        shutil.copy(f"{folder}/tls.crt", f"{folder}/ca.crt")
-        lines = blocks_by_page("bind 0.0.0.0")["installation.md"][0] + blocks_by_page("port 0")["security.md"][0]
-        lines = lines.replace("/etc/loomcache", folder).replace("cache-", "127.0.0.").replace("SECOND-", "x" * 16)
-        for number in 1, 2, 3:
-            path = Path(folder, f"{number}.conf")
-            path.write_text(f"{lines}bind 127.0.0.{number}\nhttp-bind 127.0.0.{number}\ndir {folder}/{number}\n")
-            node = self.enterContext(subprocess.Popen([sys.argv[1], path], stdout=subprocess.DEVNULL))
-            self.addCleanup(node.kill)
-
-        def write() -> object:
-            try:
-                with certificates.connect(6391, folder) as client:
-                    return client.call_all([("AUTH", "FIRST-SECRET"), ("SET", "key", "value")])
-            except (OSError, resp.ReplyError) as error:
-                return error
-        self.eventually(write, ["OK", "OK"])
-        for unencrypted in 6379, 6390:
-            self.assertRaises(ConnectionRefusedError, resp.Connection, unencrypted)
 
     def test_each_call_of_the_admin_program_has_a_command_and_options_that_exist(self) -> None:
         @functools.cache

@@ -52,7 +52,8 @@ class Manifests:
             if "value" in variable:
                 result[variable["name"]] = variable["value"].replace("$$", "$")
             elif "secretKeyRef" in source:
-                result[variable["name"]] = "a-password"
+                is_for_peers = source["secretKeyRef"]["key"] == "cluster-secret"
+                result[variable["name"]] = "a-secret-of-the-peers" if is_for_peers else "a-password"
             elif reference := source.get("configMapKeyRef"):
                 data = self.named("ConfigMap", reference["name"])["data"]
                 if reference["key"] in data:

@@ -51,6 +51,8 @@ EVERYTHING = MONITORED | {
     "podLabels": {"team": "a"}, "podAnnotations": {"a": "b"}, "persistence": {"storageClass": "fast"},
     "networkPolicy": {"extraIngress": [{"ports": [{"port": 8080}]}], "extraEgress": [{"ports": [{"port": 1}]}]}}
 JOBS = ("Pod", "Job", "CronJob", "Deployment")
+MANUAL = Path(image.ROOT, "docs/operate/helm.md").read_text()
+PRODUCTION: Thing = yaml.safe_load(re.findall(r"^```yaml\n(image:.*?)^```", MANUAL, re.M | re.S)[0])
 
 
 def plain(value: Any) -> Any:
@@ -139,6 +141,25 @@ class Chart(unittest.TestCase):
         self.check(helm.template(EVERYTHING | {"backup": BACKUP | {"continuous": True}}))
         self.check(helm.template(EVERYTHING | {"standby": {"source": "rediss://other:6380", "existingSecret": "eu"}}))
         self.assertFalse(set(map(render.identity, first)) & set(map(render.identity, second)))
+
+    def test_the_manuals_values_have_tls_users_alerts_and_a_backup_and_its_commands_make_their_secrets(self) -> None:
+        things = helm.template(PRODUCTION)
+        self.assertLessEqual({"port": "0", "tls-port": "6380", "tls-cluster": "yes"}.items(),
+                             rules.Manifests(things).settings().items())
+        self.assertLessEqual({("ServiceMonitor", "loomcache"), ("PrometheusRule", "loomcache"),
+                              ("Deployment", "loomcache-backup")}, set(map(render.identity, things)))
+        made = dict(re.findall(r"create secret generic (\S+) --from-\w+=([\w.-]+)", MANUAL))
+        pod = helm.pod_of(helm.one(things, "StatefulSet", "loomcache"))["spec"]
+        (container,) = pod["containers"]
+        (users,) = [each["secret"]["secretName"] for each in pod["volumes"] if each["name"] == "users"]
+        (peers,) = [each["valueFrom"]["secretKeyRef"] for each in container["env"]
+                    if each["name"] == "LOOMCACHE_CLUSTER_SECRET"]
+        self.assertEqual(made, {users: Path(container["args"][0]).name, peers["name"]: peers["key"]})
+        issuer = yaml.safe_load(re.findall(r"<<END\n(.*?)^END", MANUAL, re.M | re.S)[0])
+        certificate = helm.one(things, "Certificate", "loomcache")["spec"]
+        self.assertEqual(certificate["issuerRef"], {"kind": issuer["kind"], "name": issuer["metadata"]["name"]})
+        self.assertIn(f"create secret tls {issuer['spec']['ca']['secretName']} ", MANUAL)
+        self.assertIn(f"loomcache-master.{helm.NAMESPACE}.svc", certificate["dnsNames"])
 
     def test_the_certificate_has_the_name_that_the_jobs_expect(self) -> None:
         things = helm.template({"tls": {"enabled": True, "issuerRef": {"name": "ca"}}})
@@ -295,7 +316,7 @@ class Chart(unittest.TestCase):
         helm.template({"replicas": 6}, things + claims("new"))
 
     def test_the_job_that_the_manual_gives_for_a_restore_runs_once(self) -> None:
-        (patch,) = re.findall(r"create job restore[^']*'([^']*)'", Path(image.ROOT, "docs/operate/helm.md").read_text())
+        (patch,) = re.findall(r"create job restore[^']*'([^']*)'", MANUAL)
         self.assertEqual(json.loads(patch)["spec"].get("backoffLimit"), 0)
 
     def test_wrong_values_are_refused_by_name(self) -> None:

@@ -25,7 +25,7 @@ from loomtools.ports import free_ports
 from loomtools.resp import Connection, ReplyError
 from loomtools.wait import wait_until
 from mock_api import MockApi
-from test_chart import TLS, upgraded_from
+from test_chart import MANUAL, PRODUCTION, TLS, upgraded_from
 from test_server import PASSWORD, Certificates, Dns, Pod
 
 ADMIN = ""
@@ -148,6 +148,18 @@ class Release(unittest.TestCase):
                       "tls": TLS, "settings": PATIENT, "backup": {"enabled": True}})
         self.back_up_and_restore("/backups")
 
+    def test_the_manuals_values_pass_the_checks_for_production(self) -> None:
+        self.install(PRODUCTION | {"settings": PATIENT | {"maxmemory-process": "2gb"}})  # No container limits it here.
+        pod = ("Deployment", "loomcache-backup")
+        backup = self.enterContext(self.start_job(*pod))
+        self.addCleanup(backup.kill)
+        wait_until(lambda: "\nloomcache_continuous_backup_timestamp_seconds " in self.pods[0].get("/metrics")[1], 200,
+                   "the metrics have the time of the backup")
+        checklist = Path(image.ROOT, "docs/operate/production.md").read_text()
+        check, read_backup = map(shlex.split, re.findall("exec .* -- loomcache-admin (.*)", checklist))
+        self.succeed(*pod, *check)
+        self.succeed(*pod, *read_backup)
+
     def test_the_deployment_undoes_a_flush_as_the_manual_says(self) -> None:
         self.install({"replicas": 3, "cluster": {"bootstrapExpect": 3}, "tls": TLS, "settings": PATIENT,
                       "backup": {"enabled": True, "continuous": True}})
@@ -156,7 +168,7 @@ class Release(unittest.TestCase):
         self.addCleanup(backup.kill)
         wait_until(lambda: "\nloomcache_continuous_backup_timestamp_seconds " in self.pods[0].get("/metrics")[1], 200,
                    "the metrics have the time of the backup")
-        manual = (Path(__file__).parents[3] / "docs/operate/helm.md").read_text().replace("\\\n", "")
+        manual = MANUAL.replace("\\\n", "")
         audit, restore = map(shlex.split, re.findall("exec deploy/loomcache-backup -- loomcache-admin (.*)", manual))
         with self.pods[0].connect() as connection:
             connection.call("SET", "key", "value")
