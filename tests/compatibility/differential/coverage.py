@@ -26,7 +26,7 @@ HEAD = """# Commands
 
 LoomCache has the commands of Redis 8.8 and Valkey 9.1, without arrays, time series and slot migration.
 `COMMAND DOCS` describes each. `tools/generate/commands-page` generates this page from the three servers, and
-`tests/run campaign` compares their replies. See also [Limits](limits.md)."""
+`tests/run campaign` compares their replies. See also [the differences](limits.md)."""
 FAMILIES = ("json", "bloom", "cuckoo", "cms", "topk", "tdigest", "vectorset", "search")
 MODULES = ("See [JSON](../data/json.md), [filters](../data/filters.md), [sketches](../data/sketches.md), "
            "[vector sets](../data/vector-sets.md) and [search](../data/search.md).")
