@@ -19,6 +19,7 @@ from pathlib import Path
 import yaml
 
 from loomtools import case, haproxy, own_network, resp
+from loomtools.deployment import STEADY
 from loomtools.server import ROOT
 
 NODES = {f"cache-{number}.example.com": f"127.0.0.{number}" for number in (1, 2, 3)}
@@ -62,8 +63,8 @@ class Production(case.Case):
     def start(self, machine: str, script: str, stdout: int = subprocess.DEVNULL) -> subprocess.Popen[str]:
         process = self.enterContext(subprocess.Popen(
             [*WITH_HOSTS, self.folder / "hosts", "bash", "-ec", WITHOUT_ROOT + script], cwd=self.folder / machine,
-            env={"PATH": f"{self.folder}/bin:{os.environ['PATH']}"}, text=True,
-            stdin=subprocess.DEVNULL, stdout=stdout))
+            env={"PATH": f"{self.folder}/bin:{os.environ['PATH']}", "LOOMADMIN_TIMEOUT": str(case.WAIT_SECONDS)},
+            text=True, stdin=subprocess.DEVNULL, stdout=stdout))
         self.addCleanup(process.kill)
         return process
 
@@ -86,11 +87,15 @@ class Production(case.Case):
         configuration = home / "etc/loomcache/loomcache.conf"
         configuration.write_text(self.on(name, Path(ROOT, "tools/packaging/loomcache.conf").read_text()))
         self.succeed(name, self.on(name, step("sudo install")).replace("--owner loomcache", f"--owner {os.getuid()}"))
-        self.start(name, f"exec loomcache {configuration}")
+        self.start(name, f"exec loomcache {configuration} {' '.join(STEADY)}")
 
     def start_balancer(self) -> None:
         configuration = re.sub(r"(?m)^ *(user|group) haproxy$", "", Path(ROOT, "tools/haproxy.cfg").read_text())
         configuration = configuration.replace("maxconn 10000", "maxconn 100")  # It needs two open files for each.
+        # An overloaded machine may stall a node. HAProxy must not close its connections for that.
+        configuration, count = re.subn(r"timeout (connect|check) \w+", rf"timeout \1 {case.WAIT_SECONDS}s",
+                                       configuration)
+        self.assertEqual(count, 2)
         configuration = configuration.replace("parse-resolv-conf", "nameserver unused 127.0.0.1:53")
         for name, value in re.findall(r"presetenv (\w+) (\S+)", step("presetenv")):
             value = BALANCER + value if name == "LISTEN_ON" else NODES.get(value, value)
