@@ -39,7 +39,7 @@ ChangeStatus ForEachPortableEffectOf(const LoggedChange& change, EffectVisitor v
         effect.args.push_back(word = std::to_string(effect.database));
       effect.command = CommandOf(effect.args);
       effect.raw = {};
-    } else if (is_partial && effect.command->name == "keys.flush") {
+    } else if (is_partial && effect.command->Has(kAllKeys) && effect.command->Has(kOwnEffect)) {
       if (effect.args.size() == 2) effect.args.emplace_back("*");
       effect.args.push_back(change.keys);
       effect.raw = {};

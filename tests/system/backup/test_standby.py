@@ -300,8 +300,8 @@ class Standby(fixture.Backups):
             self.until(lambda: fleet.leader_of("renamed").answers("EXISTS", "renamed") == 1, "the standby follows")
             self.until(lambda: sum(each.answers("DBSIZE") or 0 for each in fleet.servers) == 40_000, "it has all keys")
             self.succeeds(node, "switchover", address_of(source), "--yes")
-            for account in ACCOUNTS:
-                self.until(lambda key=account: fleet.leader_of(key).answers("SET", key, 1) == "OK", "it takes writes")
+            self.until(lambda: all(fleet.leader_of(key).answers("SET", key, 1) == "OK" for key in ACCOUNTS),
+                       "it takes writes")
 
     def test_the_manuals_user_suffices_over_tls(self) -> None:
         port = free_ports(1)
