@@ -19,8 +19,8 @@ namespace {
 
 constexpr uint64_t kResolveEveryMs = 200;
 constexpr uint64_t kCleanUpEveryMs = 5000;
-// It outlasts the wait of another partition for its values.
-constexpr uint32_t kPinnedTtlMs = 2 * LockQueue::kWaitMsMax;
+// A pinned lock must also outlast the wait of another partition for its values.
+constexpr uint64_t kPinnedMs = LockQueue::kWaitMsMax;
 constexpr size_t kKeptReplyBytesMax = 1 << 20;
 
 // For admission.
@@ -194,10 +194,9 @@ StepReply Participant::Lock(const StepRequest& request, const PartitionCall& cal
     std::string error = RefusalOfStandbyWork(partition_, request.work);
     if (!error.empty()) return {.status = StepReply::Status::kFailed, .error = std::move(error)};
     holder->is_pinned = true;
-    holder->lock_ttl_ms = std::max(holder->lock_ttl_ms, kPinnedTtlMs);
-    holder->due_ms = partition_.state().slow_ms() + holder->lock_ttl_ms;
     RunStandbyWork(partition_, request.work);  // If it fails, the last work finds another record.
   }
+  if (holder->is_pinned) holder->due_ms += kPinnedMs;
   return ReadLocked(partition_, *holder, wanted, std::move(reply));
 }
 

@@ -254,6 +254,32 @@ TEST_CASE("standby: moves that end in any order need no new base") {
   CHECK(sites.bases == 1);
 }
 
+TEST_CASE("standby: a promotion leaves no emptied partition behind as a standby") {
+  struct StuckLast final : NodeObserver {
+    bool OnStep(const Step& step) override {
+      if (!is_active || step.command.command != &server::commands::kSlotChunk) return true;
+      const discovery::SlotMove* move = step.node.registry()->map.MoveOf(step.partition);
+      if (move == nullptr || move->from != 3) return true;
+      step.command.answer(server::Outcome::Of(server::Outcome::Status::kNotExecuted));
+      return false;
+    }
+    bool is_active = false;
+  } stuck;
+  Sites sites;
+  sites.fleet.cluster.Observe(stuck);
+  sites.Run([&] {
+    CHECK(sites.Shows(kClientSeat, "0"));
+    CHECK(sites.Ask(kClientSeat, {"CLUSTER", "PARTITIONS", "4"}) == "OK");
+    CHECK(sites.fleet.Until([&] { return sites.fleet.registry().map.partitions() == 4; }));
+    sites.fleet.AwaitWhole();
+    stuck.is_active = true;
+    CHECK(sites.Ask(kClientSeat, {"CLUSTER", "PARTITIONS", "2"}) == "OK");
+    CHECK(sites.fleet.Until([&] { return sites.fleet.registry().map.SlotsOf(2).empty(); }));
+    CHECK(sites.Ask(kClientSeat, {"STANDBY", "PROMOTE"}) == "OK");
+    CHECK(sites.Ask(kClientSeat, {"SWAPDB", "0", "1"}) == "OK");
+  });
+}
+
 TEST_CASE("standby: a step that ends between its parts is never shown, and needs a new base") {
   Sites sites;
   const Words keys = {sites.fleet.KeyOf(0), sites.fleet.KeyOf(1), sites.fleet.KeyOf(2)};

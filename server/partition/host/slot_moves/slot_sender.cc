@@ -34,6 +34,15 @@ bool StagesForSource(Partition& partition, const discovery::KeySet& keys) {
       });
 }
 
+// A partition without slots takes no part in a standby's steps, and so none in its promotion.
+void EndStandbyIfEmptied(Partition& partition, const discovery::KeySet& leaving) {
+  PartitionState& state = partition.state();
+  if (!state.is_standby() || !state.map().SlotsOf(state.id()).Without(leaving.slots).empty())
+    return;
+  Ledger(state, partition.entry()).Log(kStandbyKey, "");
+  state.ReadStandbyState();
+}
+
 }  // namespace
 
 SlotSender::SlotSender(const Environment& env, const discovery::SlotMove& move, uint64_t replaces,
@@ -252,6 +261,7 @@ void SlotSender::Unlock() {
 void SlotSender::Leave() {
   (void)storage::Failpoint("slots.leaving");
   LogReaders(env_.partition.state(), env_.partition.entry()).MarkDeparture(move_);
+  EndStandbyIfEmptied(env_.partition, leaving_);
   const SlotRecord& before = env_.partition.state().slot_record();
   env_.partition.slots().Log({SlotEdit::Kind::kLeave,
                               {.epoch = move_.epoch,
