@@ -109,7 +109,7 @@ constexpr CommandDoc kKeyDocs[] = {
      .keys = {OneKey(1, "RW access update")}},
     {.name = "keys", .complexity = "O(keys in the database)", .arguments = "pattern:pattern",
      .tips = "request_policy:all_shards nondeterministic_output_order"},
-    {.name = "keys.flush", .arguments = "set [database [other-set...]]"},
+    {.name = "keys.flush", .arguments = "set [database] [other-set...]"},
     {.name = "lcs", .complexity = "O(length of key1 * length of key2)",
      .arguments = "key1:key key2:key [LEN] [IDX] [MINMATCHLEN=len:integer] [WITHMATCHLEN]",
      .keys = {{.flags = "RO access", .index = 1, .last = 1}}},
