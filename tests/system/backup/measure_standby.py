@@ -142,7 +142,8 @@ def following(standby: int, link: SlowLink) -> Iterator[None]:
 def shape(partitions: int) -> tuple[str, ...]:
     if partitions == 0:
         return ()
-    return ("--cluster-enabled", "yes", "--cluster-view", "one-redis", "--cluster-port", str(free_ports(1)),
+    port = free_ports(1)
+    return ("--cluster-view", "one-redis", "--cluster-port", str(port), "--seeds", f"127.0.0.1:{port}",
             "--replication-factor", "1", "--partitions", str(partitions))
 
 
