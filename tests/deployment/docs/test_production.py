@@ -70,7 +70,7 @@ class Production(case.Case):
 
     def shell(self, machine: str, script: str) -> tuple[int, str]:
         process = self.start(machine, script, subprocess.PIPE)
-        output = process.communicate()[0]
+        output = process.communicate(timeout=3 * case.WAIT_SECONDS)[0]
         return process.returncode, output
 
     def succeed(self, machine: str, script: str) -> str:
